@@ -13,8 +13,14 @@ public sealed class BulkCheckerTests
     [InlineData(2, 1, false)]
     public void JobsAreProcessedInEnqueueOrder(ulong first, ulong second, bool holds)
     {
-        var operation =
-            new ModelOperation { Type = CommandType.Purge, Queue = Queue, JobsInScope = 2, MaxConcurrent = 1, DoneAt = 1 };
+        var operation = new ModelOperation
+        {
+            Type = CommandType.Purge,
+            Queue = Queue,
+            JobsInScope = 2,
+            MaxConcurrent = 1,
+            DoneAt = 1,
+        };
         operation.Processed.AddRange([(first, 1), (second, 1)]);
         Expect(holds, "in the order", () => BulkChecker.CheckOrderAndPace([operation], lastIndex: 1, queueCount: 1));
     }
@@ -25,7 +31,13 @@ public sealed class BulkCheckerTests
     [InlineData(null, false)]
     public void ASmallOperationEndsSoon(long? doneAt, bool holds)
     {
-        var operation = new ModelOperation { Queue = Queue, JobsInScope = 2, MaxConcurrent = 2, DoneAt = doneAt };
+        var operation = new ModelOperation
+        {
+            Queue = Queue,
+            JobsInScope = 2,
+            MaxConcurrent = 2,
+            DoneAt = doneAt,
+        };
         Expect(holds, "entries for 2 jobs", () => BulkChecker.CheckOrderAndPace([operation], lastIndex: 1_000, queueCount: 1));
     }
 
@@ -46,18 +58,26 @@ public sealed class BulkCheckerTests
     [InlineData(2, true, true)]
     public void ACancelledJobGetsNoNewLeaseUnlessItIsRetried(int fence, bool isRetried, bool holds)
     {
-        var cancel = new ModelOperation { Action = BulkAction.Cancel, AcceptedAt = 3, FenceBefore = 1 };
+        var cancel = new ModelOperation
+        {
+            Action = BulkAction.Cancel,
+            AcceptedAt = 3,
+            FenceBefore = 1,
+        };
         cancel.Selected.Add(new ModelJob { Sequence = 1, Queue = Queue });
         HistoryBuilder history = new();
         history.Enqueue(1, (10, 11), 1);
-        if (isRetried) history.OnLease(OperationKind.Retry, 1, (40, 41), 4, 0);
+        if (isRetried)
+            history.OnLease(OperationKind.Retry, 1, (40, 41), 4, 0);
         history.Lease(1, (20, 51), fence == 1 ? 2 : 5, fence);
         Expect(holds, "matched the job", () => BulkChecker.CheckNoNewLease(history.Record(), default, cancel));
     }
 
     private static void Expect(bool holds, string finding, Action check)
     {
-        if (holds) check();
-        else Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(check).Message, StringComparison.Ordinal);
+        if (holds)
+            check();
+        else
+            Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(check).Message, StringComparison.Ordinal);
     }
 }

@@ -37,22 +37,36 @@ public sealed partial class CheckerTests
     }
 
     [Fact]
-    public void P2EitherOfTwoExtendsInOneEntryMayBeTheLast() => FenceChecker.Check(TwoLeases(secondAtMs: 300, beforeSecond: history =>
-    {
-        history.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 5);
-        history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000);
-    }).Record());
+    public void P2EitherOfTwoExtendsInOneEntryMayBeTheLast() =>
+        FenceChecker.Check(
+            TwoLeases(secondAtMs: 300, beforeSecond: history =>
+                {
+                    history.OnLease(OperationKind.Extend, 2, (86, 88), 10, 2, delayMs: 5);
+                    history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000);
+                })
+                .Record()
+        );
 
     [Fact]
     public void P2AnExtendedLeaseLastsLongerAndAShortenedOneDoesNot()
     {
-        HistoryBuilder longer = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000));
+        HistoryBuilder longer = TwoLeases(secondAtMs: 300, beforeSecond: history =>
+            history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 1_000)
+        );
         Fails("P2", "too early", FenceChecker.Check, longer);
-        FenceChecker.Check(TwoLeases(
-            secondAtMs: 120, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5)).Record());
+        FenceChecker.Check(
+            TwoLeases(secondAtMs: 120, beforeSecond: history =>
+                    history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, delayMs: 5)
+                )
+                .Record()
+        );
         // An extend with an unknown outcome may have shortened the lease.
-        FenceChecker.Check(TwoLeases(
-            secondAtMs: 120, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)).Record());
+        FenceChecker.Check(
+            TwoLeases(secondAtMs: 120, beforeSecond: history =>
+                    history.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)
+                )
+                .Record()
+        );
     }
 
     [Fact]
@@ -60,12 +74,17 @@ public sealed partial class CheckerTests
     {
         foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Release, OperationKind.Reschedule })
         {
-            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2)).Record());
-            FenceChecker.Check(TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), null, 2)).Record());
+            FenceChecker.Check(
+                TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2)).Record()
+            );
+            FenceChecker.Check(
+                TwoLeases(secondAtMs: 110, beforeSecond: history => history.OnLease(kind, 2, (90, 95), null, 2)).Record()
+            );
         }
 
-        HistoryBuilder refused = TwoLeases(
-            secondAtMs: 110, beforeSecond: history => history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, TokenStatus.LeaseLost));
+        HistoryBuilder refused = TwoLeases(secondAtMs: 110, beforeSecond: history =>
+            history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, TokenStatus.LeaseLost)
+        );
         Fails("P2", "too early", FenceChecker.Check, refused);
     }
 
@@ -76,7 +95,10 @@ public sealed partial class CheckerTests
         Fails("P2", "too early", FenceChecker.Check, TwoLeases(secondAtMs: 4_600, backsOff: true));
         FenceChecker.Check(TwoLeases(secondAtMs: 4_700, backsOff: true).Record());
         HistoryBuilder replaced = TwoLeases(
-            secondAtMs: 300, beforeSecond: history => history.Enqueue(2, (200, 210), 10, unique: "u", created: false).Jobs[0].Replaced = true, backsOff: true);
+            secondAtMs: 300,
+            beforeSecond: history => history.Enqueue(2, (200, 210), 10, unique: "u", created: false).Jobs[0].Replaced = true,
+            backsOff: true
+        );
         FenceChecker.Check(replaced.Record());
     }
 
@@ -90,8 +112,10 @@ public sealed partial class CheckerTests
             history.Lease(2, (70, 80), 8, 2);
             history.Enqueue(2, (300, 310), 10, payload: "other", unique: "u", created: false).Jobs[0].Replaced = true;
             history.Ack(2, (250, 350), ackAt, 2);
-            if (holds) FenceChecker.Check(history.Record());
-            else Fails("P2", "took effect after", FenceChecker.Check, history);
+            if (holds)
+                FenceChecker.Check(history.Record());
+            else
+                Fails("P2", "took effect after", FenceChecker.Check, history);
         }
     }
 

@@ -121,8 +121,20 @@ public sealed partial class CheckerTests
         history.Enqueue(2, (20, 30), 2, unique: "u");
         RunRecord unknown = history.Record();
         UniqueChecker.Check(unknown);
-        var known = new RunRecord(unknown.History) { Truth = GroundTruth.Replay(unknown.History, [[]]) };
-        Assert.Contains("holds the key", Assert.Throws<PropertyViolatedException>(() => UniqueChecker.Check(known)).Message, StringComparison.Ordinal);
+        var known = new RunRecord(unknown.History)
+        {
+            Truth = GroundTruth.Replay(
+                unknown.History,
+                [
+                    [],
+                ]
+            ),
+        };
+        Assert.Contains(
+            "holds the key",
+            Assert.Throws<PropertyViolatedException>(() => UniqueChecker.Check(known)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -151,8 +163,10 @@ public sealed partial class CheckerTests
             window.Lease(1, (20, 30), 2, 1);
             window.Ack(1, (32, 45), 3, 1);
             window.Enqueue(2, (at, at + 10), 4, unique: "u");
-            if (at == 300) Fails("P4", "holds the key", UniqueChecker.Check, window);
-            else UniqueChecker.Check(window.Record());
+            if (at == 300)
+                Fails("P4", "holds the key", UniqueChecker.Check, window);
+            else
+                UniqueChecker.Check(window.Record());
         }
     }
 
@@ -166,8 +180,10 @@ public sealed partial class CheckerTests
             history.Lease(1, (20, 30), 2, 1, leaseMs: 5_000);
             history.OnLease(OperationKind.Extend, 1, (40, 50), 3, 1, delayMs: extendMs);
             history.Enqueue(2, (300, 310), 4, unique: "u");
-            if (holds) UniqueChecker.Check(history.Record());
-            else Fails("P4", "holds the key", UniqueChecker.Check, history);
+            if (holds)
+                UniqueChecker.Check(history.Record());
+            else
+                Fails("P4", "holds the key", UniqueChecker.Check, history);
         }
 
         HistoryBuilder open = new();
@@ -203,8 +219,10 @@ public sealed partial class CheckerTests
             HistoryBuilder history = new();
             history.Enqueue(1, (0, 10), 1, delayMs: 1_000);
             history.Lease(1, (at, at + 10), 2, 1);
-            if (holds) EarlyChecker.Check(history.Record());
-            else Fails("P5", "too early", record => EarlyChecker.Check(record), history);
+            if (holds)
+                EarlyChecker.Check(history.Record());
+            else
+                Fails("P5", "too early", record => EarlyChecker.Check(record), history);
         }
 
         HistoryBuilder ahead = new();
@@ -218,9 +236,13 @@ public sealed partial class CheckerTests
     {
         foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Release, OperationKind.Reschedule })
         {
-            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
+            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history =>
+                history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000)
+            );
             Fails("P5", "too early", record => EarlyChecker.Check(record), history);
-            history = TwoLeases(secondAtMs: 1_100, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000));
+            history = TwoLeases(secondAtMs: 1_100, beforeSecond: history =>
+                history.OnLease(kind, 2, (90, 95), 10, 2, delayMs: 1_000)
+            );
             EarlyChecker.Check(history.Record());
         }
     }
@@ -241,16 +263,33 @@ public sealed partial class CheckerTests
         history.Lease(2, (70, 80), 9, 2, attempt: attempt);
         history.OnLease(OperationKind.Nack, 2, (95, 98), 10, 2);
         history.Lease(2, (secondAtMs, secondAtMs + 5), 11, 3, attempt: attempt + 1, pullAheadMs: 10_000);
-        if (holds) EarlyChecker.Check(history.Record());
-        else Fails("P5", "too early", record => EarlyChecker.Check(record), history);
+        if (holds)
+            EarlyChecker.Check(history.Record());
+        else
+            Fails("P5", "too early", record => EarlyChecker.Check(record), history);
     }
 
     [Fact]
     public void P5AJobWithoutAPolicyHasTheBuiltInOneUnlessItsQueueMayHaveOne()
     {
-        HistoryBuilder history = TwoLeases(secondAtMs: 4_000, beforeSecond: history => history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2), backsOff: true);
+        HistoryBuilder history = TwoLeases(
+            secondAtMs: 4_000,
+            beforeSecond: history => history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2),
+            backsOff: true
+        );
         Fails("P5", "too early", record => EarlyChecker.Check(record), history);
-        history.Add(new Operation { Id = 9, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
+        history.Add(
+            new Operation
+            {
+                Id = 9,
+                Kind = OperationKind.PutQueue,
+                Shard = default,
+                InvokedNs = 1,
+                ReturnedNs = 2,
+                Queue = "q",
+            },
+            1
+        );
         EarlyChecker.Check(history.Record());
     }
 
@@ -277,7 +316,8 @@ public sealed partial class CheckerTests
         static HistoryBuilder BuildHistory(params string[][] pages)
         {
             HistoryBuilder history = new();
-            foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") }) history.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
+            foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") })
+                history.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
             // A queue may have been removed if its only job was never seen again.
             history.Enqueue(80, (50, 55), 60, queue: "bygone");
             history.Enqueue(90, (110, 120), 99, queue: "d");
@@ -285,18 +325,21 @@ public sealed partial class CheckerTests
             history.Lease(41, (500, 510), 200, 3, queue: "c");
             for (int i = 0; i < pages.Length; i++)
             {
-                history.Add(new Operation
-                {
-                    Id = 10 + i,
-                    Kind = OperationKind.ListQueues,
-                    Shard = default,
-                    InvokedNs = (100 + (10 * i)) * 1_000_000,
-                    ReturnedNs = (105 + (10 * i)) * 1_000_000,
-                    FirstPage = 10,
-                    After = i == 0 ? null : pages[i - 1][^1],
-                    Limit = 2,
-                    Names = pages[i],
-                }, 70 + i);
+                history.Add(
+                    new Operation
+                    {
+                        Id = 10 + i,
+                        Kind = OperationKind.ListQueues,
+                        Shard = default,
+                        InvokedNs = (100 + (10 * i)) * 1_000_000,
+                        ReturnedNs = (105 + (10 * i)) * 1_000_000,
+                        FirstPage = 10,
+                        After = i == 0 ? null : pages[i - 1][^1],
+                        Limit = 2,
+                        Names = pages[i],
+                    },
+                    70 + i
+                );
             }
 
             return history;
@@ -324,8 +367,10 @@ public sealed partial class CheckerTests
         history.OnLease(OperationKind.Reschedule, 2, (90, 95), 10, 2, runAtMs: runAtMs);
         history.Lease(2, (100, 110), 11, 3, pullAheadMs: pullAheadMs);
         RunRecord record = history.Record(stamps: index => index * 100);
-        if (holds) EarlyChecker.Check(record);
-        else Fails("P5", "before the time", record => EarlyChecker.Check(record), record);
+        if (holds)
+            EarlyChecker.Check(record);
+        else
+            Fails("P5", "before the time", record => EarlyChecker.Check(record), record);
     }
 
     [Fact]
@@ -364,8 +409,10 @@ public sealed partial class CheckerTests
         dead.Found = dead.Found! with { Attempts = [new SeenAttempt("w", lastAttempt)] };
         history.OnLease(kind, 1, (20, 30), 6, 1);
         history.Read(1, (40, 50), 7, JobState.Succeeded, 5);
-        if (holds) MonotoneChecker.Check(history.Record());
-        else Fails("P8", "became Succeeded", MonotoneChecker.Check, history);
+        if (holds)
+            MonotoneChecker.Check(history.Record());
+        else
+            Fails("P8", "became Succeeded", MonotoneChecker.Check, history);
     }
 
     [Fact]
@@ -397,19 +444,44 @@ public sealed partial class CheckerTests
     [Fact]
     public void P9ARepeatedLeaseCallReturnsTheFirstOutcome()
     {
-        foreach (OperationKind kind in new[] { OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule })
+        foreach (
+            OperationKind kind in new[]
+            {
+                OperationKind.Nack,
+                OperationKind.Extend,
+                OperationKind.Release,
+                OperationKind.Reschedule,
+            }
+        )
         {
-            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
+            HistoryBuilder history = TwoLeases(secondAtMs: 300, beforeSecond: history =>
+                history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b")
+            );
             history.OnLease(kind, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 95);
             IdempotencyChecker.Check(history.Record());
-            history.OnLease(kind, 2, (420, 430), 13, 2, TokenStatus.LeaseLost, key: "k", body: "b", replayed: true, expiresAtMs: 95);
+            history.OnLease(
+                kind,
+                2,
+                (420, 430),
+                13,
+                2,
+                TokenStatus.LeaseLost,
+                key: "k",
+                body: "b",
+                replayed: true,
+                expiresAtMs: 95
+            );
             Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, history);
-            HistoryBuilder twice = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b"));
+            HistoryBuilder twice = TwoLeases(secondAtMs: 300, beforeSecond: history =>
+                history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b")
+            );
             twice.OnLease(kind, 2, (400, 410), 12, 2, TokenStatus.LeaseLost, key: "k", body: "b");
             Fails("P9", "was new to", IdempotencyChecker.Check, twice);
         }
 
-        HistoryBuilder extended = TwoLeases(secondAtMs: 300, beforeSecond: history => history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, key: "k", body: "b"));
+        HistoryBuilder extended = TwoLeases(secondAtMs: 300, beforeSecond: history =>
+            history.OnLease(OperationKind.Extend, 2, (90, 95), 10, 2, key: "k", body: "b")
+        );
         extended.OnLease(OperationKind.Extend, 2, (400, 410), 12, 2, key: "k", body: "b", replayed: true, expiresAtMs: 900);
         Fails("P9", "a different outcome for its leases", IdempotencyChecker.Check, extended);
     }
@@ -487,12 +559,25 @@ public sealed partial class CheckerTests
     public void P4QueueSettingsReleaseAKeyOnlyAfterTheirExpiryAge(long? ageMs, int secondAtMs, bool holds)
     {
         var history = new HistoryBuilder();
-        Operation put = history.Add(new Operation { Id = 1, Kind = OperationKind.PutQueue, Shard = default, InvokedNs = 1, ReturnedNs = 2, Queue = "q" }, 1);
+        Operation put = history.Add(
+            new Operation
+            {
+                Id = 1,
+                Kind = OperationKind.PutQueue,
+                Shard = default,
+                InvokedNs = 1,
+                ReturnedNs = 2,
+                Queue = "q",
+            },
+            1
+        );
         put.ExpireAfterMs = ageMs;
         history.Enqueue(1, (10, 20), 5, unique: "u");
         history.Enqueue(2, (secondAtMs, secondAtMs + 5), 7, unique: "u");
-        if (holds) UniqueChecker.Check(history.Record());
-        else Fails("P4", "holds the key until", UniqueChecker.Check, history);
+        if (holds)
+            UniqueChecker.Check(history.Record());
+        else
+            Fails("P4", "holds the key until", UniqueChecker.Check, history);
     }
 
     /// <summary>Removes one node's final state from the history.</summary>
@@ -502,7 +587,8 @@ public sealed partial class CheckerTests
         return history;
     }
 
-    private static void Fails(string property, string finding, Action<RunRecord> check, HistoryBuilder history) => Fails(property, finding, check, history.Record());
+    private static void Fails(string property, string finding, Action<RunRecord> check, HistoryBuilder history) =>
+        Fails(property, finding, check, history.Record());
 
     private static void Fails(string property, string finding, Action<RunRecord> check, RunRecord record)
     {

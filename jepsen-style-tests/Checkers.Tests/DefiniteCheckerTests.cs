@@ -26,8 +26,10 @@ public sealed class DefiniteCheckerTests
         Operation open = _history.Lease(1, (20, 30), null, 0);
         Granted(open, fence: 1, index: 2, endedBy);
         Check(mayExpire: true);
-        if (endedBy == "revoke") Check();
-        else Fails("nor revoked");
+        if (endedBy == "revoke")
+            Check();
+        else
+            Fails("nor revoked");
     }
 
     [Theory]
@@ -49,8 +51,10 @@ public sealed class DefiniteCheckerTests
     public void AnEmptyResponseRequiresThatTheLogGrantedNothingEarlier(int index, bool holds)
     {
         Granted(Empty(respondedAt: 5), fence: 1, index, "revoke");
-        if (holds) Check();
-        else Fails("an empty response", mayExpire: true);
+        if (holds)
+            Check();
+        else
+            Fails("an empty response", mayExpire: true);
     }
 
     [Theory]
@@ -63,8 +67,10 @@ public sealed class DefiniteCheckerTests
         Operation reported = _history.Lease(1, (20, 30), 5, 7);
         Granted(reported, fence: 7, index: 5, "ack");
         Granted(reported, fence, index, "expiry");
-        if (holds) Check(mayExpire: true);
-        else Fails("other leases", mayExpire: true);
+        if (holds)
+            Check(mayExpire: true);
+        else
+            Fails("other leases", mayExpire: true);
     }
 
     [Fact]
@@ -100,8 +106,10 @@ public sealed class DefiniteCheckerTests
     public void AKeyedRequestMayGetANewResponseAfterItsLeasesEnded(int endIndex, bool holds)
     {
         Granted(Empty(respondedAt: 5, key: "k"), fence: 1, index: 2, "expiry", endIndex);
-        if (holds) Check();
-        else Fails("an empty response");
+        if (holds)
+            Check();
+        else
+            Fails("an empty response");
     }
 
     private Operation Empty(int respondedAt, bool spansShards = false, string? key = null)
@@ -119,25 +127,29 @@ public sealed class DefiniteCheckerTests
                 IdempotencyKey = key,
                 SpansShards = spansShards,
             },
-            respondedAt);
+            respondedAt
+        );
         call.Code = ResultCode.Empty;
         return call;
     }
 
-    private void Granted(Operation call, int fence, int index, string? endedBy, int endIndex = 0) => _log.Add(new LogGrant
-    {
-        Job = HistoryBuilder.Job(1),
-        Fence = (ulong)fence,
-        Index = new LogIndex(index),
-        StampMs = index,
-        Worker = call.Worker,
-        Origin = default,
-        Number = 0,
-        RunAtMs = 0,
-        Call = call,
-        EndedBy = endedBy,
-        EndIndex = new LogIndex(endIndex),
-    });
+    private void Granted(Operation call, int fence, int index, string? endedBy, int endIndex = 0) =>
+        _log.Add(
+            new LogGrant
+            {
+                Job = HistoryBuilder.Job(1),
+                Fence = (ulong)fence,
+                Index = new LogIndex(index),
+                StampMs = index,
+                Worker = call.Worker,
+                Origin = default,
+                Number = 0,
+                RunAtMs = 0,
+                Call = call,
+                EndedBy = endedBy,
+                EndIndex = new LogIndex(endIndex),
+            }
+        );
 
     private void Check(bool mayExpire = false) => DefiniteChecker.Check(new History(_history.Calls), _log, _ => mayExpire);
 

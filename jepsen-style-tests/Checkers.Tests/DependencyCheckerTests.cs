@@ -35,7 +35,8 @@ public sealed class DependencyCheckerTests
     {
         HistoryBuilder history = DependentJobs(runsAfterFailure: true);
         history.Lease(2, (30, 31), 3, 1);
-        if (isRetried) history.OnLease(OperationKind.Retry, 1, (35, 36), 4, 0);
+        if (isRetried)
+            history.OnLease(OperationKind.Retry, 1, (35, 36), 4, 0);
         history.Lease(1, (40, 41), 5, 2);
         Expect(holds, "had not ended", history);
     }
@@ -89,7 +90,13 @@ public sealed class DependencyCheckerTests
 
     private static void Expect(bool holds, string finding, HistoryBuilder history)
     {
-        if (holds) DependencyChecker.Check(history.Record());
-        else Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(() => DependencyChecker.Check(history.Record())).Message, StringComparison.Ordinal);
+        if (holds)
+            DependencyChecker.Check(history.Record());
+        else
+            Assert.Contains(
+                finding,
+                Assert.Throws<PropertyViolatedException>(() => DependencyChecker.Check(history.Record())).Message,
+                StringComparison.Ordinal
+            );
     }
 }

@@ -13,7 +13,17 @@ public sealed class FinishingCheckerTests
     [InlineData(nameof(ResultCode.IdempotencyFull))]
     public void FinishingIsNotRejectedForCapacityThatNewWorkUses(string refusal)
     {
-        foreach (OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule, OperationKind.Cancel })
+        foreach (
+            OperationKind kind in new[]
+            {
+                OperationKind.Ack,
+                OperationKind.Nack,
+                OperationKind.Extend,
+                OperationKind.Release,
+                OperationKind.Reschedule,
+                OperationKind.Cancel,
+            }
+        )
         {
             HistoryBuilder history = new();
             Operation call = history.OnLease(kind, 1, (20, 30), null, 1);

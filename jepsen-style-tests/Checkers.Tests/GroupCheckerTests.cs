@@ -24,7 +24,8 @@ public sealed class GroupCheckerTests
     {
         HistoryBuilder history = TwoGroupedJobs("g");
         history.Lease(1, (30, 31), 3, 1, leaseMs: leaseMs);
-        if (isCutShort) history.OnLease(OperationKind.Extend, 1, (35, 36), 3, 1, expiresAtMs: 40);
+        if (isCutShort)
+            history.OnLease(OperationKind.Extend, 1, (35, 36), 3, 1, expiresAtMs: 40);
         history.Lease(2, (40, 41), 4, 2);
         history.Ack(1, (50, 51), 5, 1);
         Expect(true, "", history);
@@ -67,7 +68,13 @@ public sealed class GroupCheckerTests
     private static void Expect(bool holds, string finding, HistoryBuilder history)
     {
         RunRecord record = history.Record(stamps: index => index * 10);
-        if (holds) GroupChecker.Check(record);
-        else Assert.Contains(finding, Assert.Throws<PropertyViolatedException>(() => GroupChecker.Check(record)).Message, StringComparison.Ordinal);
+        if (holds)
+            GroupChecker.Check(record);
+        else
+            Assert.Contains(
+                finding,
+                Assert.Throws<PropertyViolatedException>(() => GroupChecker.Check(record)).Message,
+                StringComparison.Ordinal
+            );
     }
 }

@@ -17,7 +17,17 @@ public sealed class HistoryFileTests
         history.OnLease(OperationKind.Extend, 1, (31, 32), 4, 1, delayMs: 5);
         history.Ack(1, (36, 40), 5, 1, TokenStatus.LeaseLost);
         history.Read(1, (50, 60), 6, JobState.Leased, 2, client: 3);
-        history.Add(new Operation { Id = 9, Kind = OperationKind.PutQueue, Shard = new ShardId(2), InvokedNs = 5, Queue = "q" }, null);
+        history.Add(
+            new Operation
+            {
+                Id = 9,
+                Kind = OperationKind.PutQueue,
+                Shard = new ShardId(2),
+                InvokedNs = 5,
+                Queue = "q",
+            },
+            null
+        );
         string first = Text(history.Calls);
         History read = HistoryFile.Read(new StringReader(first));
         Assert.Equal(first, Text(read.Operations));
@@ -45,7 +55,11 @@ public sealed class HistoryFileTests
         HistoryBuilder history = new();
         history.Enqueue(1, (0, 10), 1);
         string text = Text(history.Calls) + "{\"op\":2}\n";
-        Assert.Contains("line 2", Assert.Throws<InvalidDataException>(() => HistoryFile.Read(new StringReader(text))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "line 2",
+            Assert.Throws<InvalidDataException>(() => HistoryFile.Read(new StringReader(text))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static string Text(IEnumerable<Operation> calls)

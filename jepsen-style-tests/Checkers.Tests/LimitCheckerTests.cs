@@ -19,10 +19,19 @@ public sealed class LimitCheckerTests
     [Fact]
     public void OneStartTooManyInASpanIsFound()
     {
-        LimitChecker.Check(
-            [Start("api", 0), Start("api", 1), Start("other", 2), Start("api", 3) with { IsStart = false }, Start("api", 1001)]);
-        Assert.Throws<PropertyViolatedException>(
-            () => LimitChecker.Check([Start("api", 0), Start("api", 1), Start("api", 1000)]));
+        LimitChecker.Check([
+            Start("api", 0),
+            Start("api", 1),
+            Start("other", 2),
+            Start("api", 3) with
+            {
+                IsStart = false,
+            },
+            Start("api", 1001),
+        ]);
+        Assert.Throws<PropertyViolatedException>(() =>
+            LimitChecker.Check([Start("api", 0), Start("api", 1), Start("api", 1000)])
+        );
     }
 
     private static LogPermit Start(string name, long stampMs) => new(name, TwoPerSecond, 1, IsStart: true, 1, stampMs);

@@ -63,17 +63,19 @@ public sealed class OperatingCheckerTests
         Expect(holds, "P8", "became Ready", MonotoneChecker.Check, history);
     }
 
-    private static void Operate(HistoryBuilder history, OperationKind kind, int atMs, int? index, string queue = "q") => history.Add(
-        new Operation
-        {
-            Id = history.Calls.Count + 1,
-            Kind = kind,
-            Shard = default,
-            InvokedNs = (atMs * 1_000_000L) + 1,
-            ReturnedNs = ((atMs + 5) * 1_000_000L) + 1,
-            Queue = queue,
-        },
-        index);
+    private static void Operate(HistoryBuilder history, OperationKind kind, int atMs, int? index, string queue = "q") =>
+        history.Add(
+            new Operation
+            {
+                Id = history.Calls.Count + 1,
+                Kind = kind,
+                Shard = default,
+                InvokedNs = (atMs * 1_000_000L) + 1,
+                ReturnedNs = ((atMs + 5) * 1_000_000L) + 1,
+                Queue = queue,
+            },
+            index
+        );
 
     private static void Expect(bool holds, string property, string finding, Action<RunRecord> check, HistoryBuilder history)
     {

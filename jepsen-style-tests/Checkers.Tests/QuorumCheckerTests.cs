@@ -12,9 +12,15 @@ public sealed class QuorumCheckerTests
     /// <summary>
     /// Node 3 rejoins with a new incarnation, which gives a joint membership of three incoming and two outgoing voters.
     /// </summary>
-    private static readonly JointQuorum Joint = new([(One, IncarnationOf(1)), (Two, IncarnationOf(2)), (Three, IncarnationOf(9))], [(One, IncarnationOf(1)), (Two, IncarnationOf(2))]);
+    private static readonly JointQuorum Joint = new(
+        [(One, IncarnationOf(1)), (Two, IncarnationOf(2)), (Three, IncarnationOf(9))],
+        [(One, IncarnationOf(1)), (Two, IncarnationOf(2))]
+    );
 
-    private static readonly JointQuorum Simple = new([(One, IncarnationOf(1)), (Two, IncarnationOf(2)), (Three, IncarnationOf(3))], []);
+    private static readonly JointQuorum Simple = new(
+        [(One, IncarnationOf(1)), (Two, IncarnationOf(2)), (Three, IncarnationOf(3))],
+        []
+    );
 
     private readonly QuorumChecker _checker = new();
 
@@ -76,7 +82,8 @@ public sealed class QuorumCheckerTests
         _checker.OnAcknowledge(Shard, 3, Three, IncarnationOf(9), 13, durable: 13);
         Fails(
             () => _checker.OnCommit(Shard, 3, One, ownDurable: 13, from: 11, to: 13, [(1, old), (12, Joint), (13, after)]),
-            "treats 13 as committed without a majority by the membership at 12");
+            "treats 13 as committed without a majority by the membership at 12"
+        );
         _checker.OnAcknowledge(Shard, 3, Two, IncarnationOf(2), 12, durable: 12);
         _checker.OnCommit(Shard, 3, One, ownDurable: 13, from: 11, to: 13, [(1, old), (12, Joint), (13, after)]);
     }
@@ -86,14 +93,20 @@ public sealed class QuorumCheckerTests
     {
         JointQuorum old = new(Joint.Outgoing, []);
         _checker.OnAcknowledge(Shard, 3, Three, IncarnationOf(9), 12, durable: 12);
-        Fails(() => _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(1, old)]), "without a majority by the membership at 1, (1:0000000000000001 2:0000000000000002)");
+        Fails(
+            () => _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(1, old)]),
+            "without a majority by the membership at 1, (1:0000000000000001 2:0000000000000002)"
+        );
         // Only the incoming voters have the entry, which is sufficient once the membership consists of them alone.
         Fails(() => _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint)]), "by the membership at 10");
         _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint), (13, Joint with { Outgoing = [] })]);
         _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(5, Joint), (10, Joint with { Outgoing = [] })]);
         // A membership that was replaced before the last committed entry no longer counts.
         JointQuorum alone = new([(One, IncarnationOf(1))], []);
-        Fails(() => _checker.OnCommit(Shard, 3, One, 14, from: 13, to: 14, [(12, alone), (13, Simple)]), "takes 14 for committed");
+        Fails(
+            () => _checker.OnCommit(Shard, 3, One, 14, from: 13, to: 14, [(12, alone), (13, Simple)]),
+            "takes 14 for committed"
+        );
         _checker.OnCommit(Shard, 3, One, 14, from: 13, to: 14, [(12, Simple), (13, alone)]);
     }
 
@@ -102,7 +115,10 @@ public sealed class QuorumCheckerTests
     {
         _checker.OnAcknowledge(Shard, 3, Two, IncarnationOf(2), 11, durable: 12);
         _checker.OnAcknowledge(Shard, 3, Two, IncarnationOf(2), 12, durable: null);
-        Fails(() => _checker.OnAcknowledge(Shard, 3, Two, IncarnationOf(2), 13, durable: 12), "acknowledges shard 0 up to 13 in term 3, but its log is durable only up to 12");
+        Fails(
+            () => _checker.OnAcknowledge(Shard, 3, Two, IncarnationOf(2), 13, durable: 12),
+            "acknowledges shard 0 up to 13 in term 3, but its log is durable only up to 12"
+        );
     }
 
     [Fact]

@@ -33,6 +33,10 @@ public sealed class RestoreCheckerTests
     [Fact]
     public void FindsALostPermit() => AssertFinds("lost 1 permits", s_empty with { Permits = [("stripe", 1)] });
 
-    private static void AssertFinds(string finding, RestoreRecord restore) => Assert.Contains(
-        finding, Assert.Throws<PropertyViolatedException>(() => RestoreChecker.Check(restore)).Message, StringComparison.Ordinal);
+    private static void AssertFinds(string finding, RestoreRecord restore) =>
+        Assert.Contains(
+            finding,
+            Assert.Throws<PropertyViolatedException>(() => RestoreChecker.Check(restore)).Message,
+            StringComparison.Ordinal
+        );
 }

@@ -9,14 +9,16 @@ public sealed class RetryAndBulkCheckerTests
     [Fact]
     public void P1AJobIsCancelledOnlyOnRequest()
     {
-        foreach ((BulkAction action, string? queue, int index, bool holds) in new[]
-        {
-            (BulkAction.Cancel, "q", 9, true),
-            (BulkAction.Cancel, null, 9, true),
-            (BulkAction.Cancel, "other", 9, false),
-            (BulkAction.Cancel, "q", 7, false),
-            (BulkAction.Delete, "q", 9, false),
-        })
+        foreach (
+            (BulkAction action, string? queue, int index, bool holds) in new[]
+            {
+                (BulkAction.Cancel, "q", 9, true),
+                (BulkAction.Cancel, null, 9, true),
+                (BulkAction.Cancel, "other", 9, false),
+                (BulkAction.Cancel, "q", 7, false),
+                (BulkAction.Delete, "q", 9, false),
+            }
+        )
         {
             HistoryBuilder history = new();
             history.Enqueue(2, (50, 60), 8);
@@ -29,17 +31,20 @@ public sealed class RetryAndBulkCheckerTests
     [Fact]
     public void P2AfterAManualRetryATokenIsValidOnlyForARepeatedAck()
     {
-        foreach ((OperationKind ending, OperationKind late, bool holds) in new[]
-        {
-            (OperationKind.Ack, OperationKind.Ack, true),
-            (OperationKind.Ack, OperationKind.Release, false),
-            (OperationKind.Read, OperationKind.Ack, false),
-        })
+        foreach (
+            (OperationKind ending, OperationKind late, bool holds) in new[]
+            {
+                (OperationKind.Ack, OperationKind.Ack, true),
+                (OperationKind.Ack, OperationKind.Release, false),
+                (OperationKind.Read, OperationKind.Ack, false),
+            }
+        )
         {
             HistoryBuilder history = new();
             history.Enqueue(2, (50, 60), 8);
             history.Lease(2, (62, 65), 9, 2);
-            if (ending == OperationKind.Ack) history.Ack(2, (70, 80), 10, 2);
+            if (ending == OperationKind.Ack)
+                history.Ack(2, (70, 80), 10, 2);
             Retry(history, 90, 11);
             history.OnLease(late, 2, (100, 110), 12, 2);
             Expect(holds, "P2", "took effect after", FenceChecker.Check, history);
@@ -96,21 +101,25 @@ public sealed class RetryAndBulkCheckerTests
     [Fact]
     public void P8EachKindOfRetryHasItsStates()
     {
-        foreach ((JobState end, bool isManual, int index, bool holds) in new[]
-        {
-            (JobState.Succeeded, true, 10, true),
-            (JobState.Succeeded, false, 10, false),
-            (JobState.Cancelled, false, 10, true),
-            (JobState.Dead, false, 10, true),
-            (JobState.Dead, true, 10, true),
-            (JobState.Dead, true, 12, false),
-        })
+        foreach (
+            (JobState end, bool isManual, int index, bool holds) in new[]
+            {
+                (JobState.Succeeded, true, 10, true),
+                (JobState.Succeeded, false, 10, false),
+                (JobState.Cancelled, false, 10, true),
+                (JobState.Dead, false, 10, true),
+                (JobState.Dead, true, 10, true),
+                (JobState.Dead, true, 12, false),
+            }
+        )
         {
             HistoryBuilder history = new();
             history.Enqueue(2, (50, 60), 8);
             history.Read(2, (70, 80), 9, end, 3);
-            if (isManual) Retry(history, 90, index);
-            else Bulk(history, BulkAction.Retry, 90, index);
+            if (isManual)
+                Retry(history, 90, index);
+            else
+                Bulk(history, BulkAction.Retry, 90, index);
             history.Read(2, (100, 110), 11, JobState.Ready, 4);
             Expect(holds, "P8", "became Ready", MonotoneChecker.Check, history);
         }
@@ -137,22 +146,46 @@ public sealed class RetryAndBulkCheckerTests
         return history;
     }
 
-    private static void Retry(HistoryBuilder history, int atMs, int index) => history.Add(Call(history, OperationKind.Retry, atMs, HistoryBuilder.Job(2)), index);
+    private static void Retry(HistoryBuilder history, int atMs, int index) =>
+        history.Add(Call(history, OperationKind.Retry, atMs, HistoryBuilder.Job(2)), index);
 
     private static void Bulk(HistoryBuilder history, BulkAction action, int atMs, int index, string? queue = "q") =>
-        history.Add(Call(history, OperationKind.Bulk, atMs, null, action, new ModelFilter { Queue = queue, States = [JobState.Ready, JobState.Dead], Tags = ["t"] }), index);
+        history.Add(
+            Call(
+                history,
+                OperationKind.Bulk,
+                atMs,
+                null,
+                action,
+                new ModelFilter
+                {
+                    Queue = queue,
+                    States = [JobState.Ready, JobState.Dead],
+                    Tags = ["t"],
+                }
+            ),
+            index
+        );
 
-    private static Operation Call(HistoryBuilder history, OperationKind kind, int atMs, JobId? job, BulkAction action = default, ModelFilter? filter = null) => new()
-    {
-        Id = history.Calls.Count + 1,
-        Kind = kind,
-        Shard = default,
-        InvokedNs = (atMs * 1_000_000L) + 1,
-        ReturnedNs = ((atMs + 5) * 1_000_000L) + 1,
-        Job = job,
-        Action = action,
-        Filter = filter,
-    };
+    private static Operation Call(
+        HistoryBuilder history,
+        OperationKind kind,
+        int atMs,
+        JobId? job,
+        BulkAction action = default,
+        ModelFilter? filter = null
+    ) =>
+        new()
+        {
+            Id = history.Calls.Count + 1,
+            Kind = kind,
+            Shard = default,
+            InvokedNs = (atMs * 1_000_000L) + 1,
+            ReturnedNs = ((atMs + 5) * 1_000_000L) + 1,
+            Job = job,
+            Action = action,
+            Filter = filter,
+        };
 
     private static void Expect(bool holds, string property, string finding, Action<RunRecord> check, HistoryBuilder history)
     {

@@ -30,22 +30,25 @@ public sealed class ScheduleCheckerTests
     public void AManualRunCreatesOneJobAndDoesNotShiftTheSchedule(int[] firedAt, bool holds) =>
         Expect(holds, [Put, Call(OperationKind.RunSchedule, 15)], firedAt);
 
-    private static Operation Call(OperationKind kind, int index, long? everyMs = null) => new()
-    {
-        Id = index,
-        Kind = kind,
-        Shard = default,
-        InvokedNs = index,
-        Schedule = "s",
-        EveryMs = everyMs,
-        Index = new LogIndex(index),
-    };
+    private static Operation Call(OperationKind kind, int index, long? everyMs = null) =>
+        new()
+        {
+            Id = index,
+            Kind = kind,
+            Shard = default,
+            InvokedNs = index,
+            Schedule = "s",
+            EveryMs = everyMs,
+            Index = new LogIndex(index),
+        };
 
     private static void Expect(bool holds, Operation[] calls, int[] firedAt, long refusedMs = 0)
     {
         FiredJob[] jobs = [.. firedAt.Select(index => new FiredJob("s", index * 100, new LogIndex(index)))];
         void Check() => ScheduleChecker.CheckSchedule(calls, jobs, new HashSet<long> { refusedMs }, index => index.Value * 100);
-        if (holds) Check();
-        else Assert.Equal("P12", Assert.Throws<PropertyViolatedException>(Check).Property);
+        if (holds)
+            Check();
+        else
+            Assert.Equal("P12", Assert.Throws<PropertyViolatedException>(Check).Property);
     }
 }

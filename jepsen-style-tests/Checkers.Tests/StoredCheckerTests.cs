@@ -20,7 +20,9 @@ public sealed class StoredCheckerTests
         // A wiped node is a different incarnation, and each shard is tracked separately.
         _checker.OnStart(Shard, new Incarnation(8), One, 0, mayVote: true);
         _checker.OnStart(new ShardId(1), incarnation, One, 0, mayVote: true);
-        var violated = Assert.Throws<PropertyViolatedException>(() => _checker.OnStart(Shard, incarnation, One, 11, mayVote: true));
+        var violated = Assert.Throws<PropertyViolatedException>(() =>
+            _checker.OnStart(Shard, incarnation, One, 11, mayVote: true)
+        );
         Assert.Equal("P10", violated.Property);
         Assert.Contains("up to 11, had stored it up to 12", violated.Message, StringComparison.Ordinal);
     }

@@ -31,7 +31,10 @@ public sealed class TimeCheckerTests
         Begins(Start, last: 0);
         Stamps(Start + 1_100, afterMs: 1_000);
         Stamps(Start + 2_000, afterMs: 2_000);
-        Fails(() => Stamps(Start + 3_114, afterMs: 3_000), "1114 ms after the last one, 1000 ms later: 1 ms more than corrections may add");
+        Fails(
+            () => Stamps(Start + 3_114, afterMs: 3_000),
+            "1114 ms after the last one, 1000 ms later: 1 ms more than corrections may add"
+        );
         Stamps(Start + 3_110, afterMs: 3_000);
         Fails(() => Stamps(Start + 3_997, afterMs: 4_000), "1 ms less than corrections may leave");
         Stamps(Start + 4_000, afterMs: 4_000);
@@ -51,7 +54,8 @@ public sealed class TimeCheckerTests
     [Fact]
     public void AStepBetweenTwoEntriesIsCheckedWhenItHappens()
     {
-        void Shows(long timeMs, long afterMs, long agreedMs) => _checker.OnClusterTime(Shard, 3, One, timeMs, afterMs * 1_000, () => agreedMs);
+        void Shows(long timeMs, long afterMs, long agreedMs) =>
+            _checker.OnClusterTime(Shard, 3, One, timeMs, afterMs * 1_000, () => agreedMs);
 
         Begins(Start, last: 0);
         Shows(Start + 60_000, afterMs: 1_000, agreedMs: Start + 60_000);
@@ -71,7 +75,16 @@ public sealed class TimeCheckerTests
             for (int i = 0; i < 5; i++)
             {
                 long median = Start + (i * 1_000);
-                _checker.CheckConvergence(Shard, 3, One, Start - behindMs + (i * 1_100), i * 1_000_000, minMs: median, maxMs: median, agreedMs: median);
+                _checker.CheckConvergence(
+                    Shard,
+                    3,
+                    One,
+                    Start - behindMs + (i * 1_100),
+                    i * 1_000_000,
+                    minMs: median,
+                    maxMs: median,
+                    agreedMs: median
+                );
             }
         }
 
@@ -88,9 +101,11 @@ public sealed class TimeCheckerTests
         Fails(
             () =>
             {
-                while (at < 1_000) Stamps(Start + (++at * 13 / 10), at);
+                while (at < 1_000)
+                    Stamps(Start + (++at * 13 / 10), at);
             },
-            "more than corrections may add");
+            "more than corrections may add"
+        );
         Assert.InRange(at, 50, 80);
     }
 
@@ -139,12 +154,23 @@ public sealed class TimeCheckerTests
             for (int i = 0; i < 5; i++)
             {
                 long median = Start + (i * 1_000);
-                _checker.CheckConvergence(Shard, 3, One, Start + fromMedianMs + (i * msPerSecond), i * 1_000_000, minMs: median - 60, maxMs: median + 60, agreedMs: 0);
+                _checker.CheckConvergence(
+                    Shard,
+                    3,
+                    One,
+                    Start + fromMedianMs + (i * msPerSecond),
+                    i * 1_000_000,
+                    minMs: median - 60,
+                    maxMs: median + 60,
+                    agreedMs: 0
+                );
             }
         }
 
-        if (isRight) Look();
-        else Fails(Look, fromMedianMs < 0 ? "behind the median" : "ahead of the median");
+        if (isRight)
+            Look();
+        else
+            Fails(Look, fromMedianMs < 0 ? "behind the median" : "ahead of the median");
     }
 
     [Fact]
@@ -152,19 +178,40 @@ public sealed class TimeCheckerTests
     {
         for (int i = 0; i < 9; i++)
         {
-            _checker.CheckConvergence(Shard, 3 + (i / 3), One, Start + (i * 1_000), i * 1_000_000, minMs: Start + 90_000, maxMs: Start + 90_000, agreedMs: 0);
+            _checker.CheckConvergence(
+                Shard,
+                3 + (i / 3),
+                One,
+                Start + (i * 1_000),
+                i * 1_000_000,
+                minMs: Start + 90_000,
+                maxMs: Start + 90_000,
+                agreedMs: 0
+            );
         }
 
         for (int i = 0; i < 9; i++)
         {
-            if (i % 3 == 0) _checker.ResetConvergence(Shard);
-            _checker.CheckConvergence(Shard, 9, One, Start + (i * 1_000), i * 1_000_000, minMs: Start + 90_000, maxMs: Start + 90_000, agreedMs: 0);
+            if (i % 3 == 0)
+                _checker.ResetConvergence(Shard);
+            _checker.CheckConvergence(
+                Shard,
+                9,
+                One,
+                Start + (i * 1_000),
+                i * 1_000_000,
+                minMs: Start + 90_000,
+                maxMs: Start + 90_000,
+                agreedMs: 0
+            );
         }
     }
 
-    private void Begins(long stampMs, long? last) => _checker.OnTermStart(Shard, 3, One, stampMs, 0, last, minMs: Start, maxMs: Start + 20);
+    private void Begins(long stampMs, long? last) =>
+        _checker.OnTermStart(Shard, 3, One, stampMs, 0, last, minMs: Start, maxMs: Start + 20);
 
-    private void Stamps(long stampMs, long afterMs, bool isCorrected = true, long agreedMs = 0) => _checker.OnTimestamp(Shard, 3, One, stampMs, afterMs * 1_000, isCorrected, () => agreedMs);
+    private void Stamps(long stampMs, long afterMs, bool isCorrected = true, long agreedMs = 0) =>
+        _checker.OnTimestamp(Shard, 3, One, stampMs, afterMs * 1_000, isCorrected, () => agreedMs);
 
     private static void Fails(Action act, string finding)
     {

@@ -17,7 +17,13 @@ public sealed class WatchTests
     [InlineData(500, 1, 0, false)] // failed, and was rescheduled for later
     public void AJobStartsOnlyIfNoJobOfItsGroupIsAhead(long otherRunAtMs, int otherAttempt, int otherDependencies, bool mayStart)
     {
-        var other = new ModelJob { Queue = _queue, RunAt = otherRunAtMs, Attempt = otherAttempt, AwaitsDependencies = otherDependencies > 0 };
+        var other = new ModelJob
+        {
+            Queue = _queue,
+            RunAt = otherRunAtMs,
+            Attempt = otherAttempt,
+            AwaitsDependencies = otherDependencies > 0,
+        };
         var job = new ModelJob { Queue = _queue, RunAt = 20 };
         Assert.Equal(mayStart, GroupWatch.FindViolation(job, [other, job], NowMs) is null);
     }
@@ -38,10 +44,22 @@ public sealed class WatchTests
     [InlineData(UniqueUntil.Leased, JobState.Scheduled, null, false)]
     [InlineData(UniqueUntil.Window, JobState.Dead, NowMs + 1, true)]
     [InlineData(UniqueUntil.Window, JobState.Scheduled, NowMs, false)]
-    public void APreviouslyLeasedJobHoldsItsKeyAccordingToItsUntilSetting(UniqueUntil until, JobState state, long? windowEndMs, bool holds)
+    public void APreviouslyLeasedJobHoldsItsKeyAccordingToItsUntilSetting(
+        UniqueUntil until,
+        JobState state,
+        long? windowEndMs,
+        bool holds
+    )
     {
         var spec = new PlainJob { Key = "k", Until = until };
-        var job = new ModelJob { Key = "k", Spec = spec, State = state, WindowEnd = windowEndMs, Fence = 1 };
+        var job = new ModelJob
+        {
+            Key = "k",
+            Spec = spec,
+            State = state,
+            WindowEnd = windowEndMs,
+            Fence = 1,
+        };
         Assert.Equal(holds, UniqueWatch.Holds(job, NowMs));
     }
 }

@@ -14,16 +14,22 @@ public static class AckFinalChecker
         foreach (IGrouping<JobId, Operation> calls in record.CallsByJob)
         {
             // Without the log, the position of a retry with an unknown outcome cannot be determined, so nothing can be checked.
-            if (record.Truth is null && calls.Any(call => call.Kind == OperationKind.Retry && call.IsOpen)) continue;
-            List<Operation> retries = [.. calls.Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false })];
+            if (record.Truth is null && calls.Any(call => call.Kind == OperationKind.Retry && call.IsOpen))
+                continue;
+            List<Operation> retries =
+            [
+                .. calls.Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false }),
+            ];
             HashSet<ulong> acked = [];
             foreach (Operation ack in calls.Where(call => call.Kind == OperationKind.Ack && call.TokenAccepted && !call.Replayed))
             {
                 // A repeated ack reports success again, even after a retry.
-                if (!acked.Add(ack.Fence)) continue;
+                if (!acked.Add(ack.Fence))
+                    continue;
                 Operation? retry = retries.Find(retry => retry.Index >= ack.Index);
                 CheckAfter(record, calls, ack, retry?.Index ?? new LogIndex(long.MaxValue));
-                if (retry is null) CheckEnd(record, calls.Key, ack);
+                if (retry is null)
+                    CheckEnd(record, calls.Key, ack);
             }
         }
     }
@@ -34,7 +40,8 @@ public static class AckFinalChecker
             Require.That(lease.Index <= ack.Index || lease.Index >= until, $"P3: {grant} in {lease} after {ack}");
         foreach (Operation call in calls)
         {
-            if (call.Index <= ack.Index || call.Index >= until || !call.IsOk) continue;
+            if (call.Index <= ack.Index || call.Index >= until || !call.IsOk)
+                continue;
             bool unfinished = call is { Kind: OperationKind.Read, Found.IsFinished: false };
             Require.That(!unfinished, $"P3: {call} sees {call.Found?.State} after {ack}");
             bool isRepeat = call.Kind == OperationKind.Ack && call.Fence == ack.Fence;

@@ -16,15 +16,18 @@ public static class BulkChecker
     {
         ArgumentNullException.ThrowIfNull(record);
         IReadOnlyList<ShardGroundTruth> shards = record.Truth?.Shards ?? [];
-        ILookup<string, ModelJob> copies = shards.SelectMany(shard => shard.Jobs)
+        ILookup<string, ModelJob> copies = shards
+            .SelectMany(shard => shard.Jobs)
             .Where(job => job.Origin is not null)
             .ToLookup(job => job.Origin!, StringComparer.Ordinal);
         foreach (ShardGroundTruth shard in shards)
         {
             foreach (ModelOperation operation in shard.Operations)
             {
-                if (operation.Action == BulkAction.Cancel) CheckNoNewLease(record, shard.Shard, operation);
-                if (operation.Action == BulkAction.Move) CheckArrivals(operation, copies);
+                if (operation.Action == BulkAction.Cancel)
+                    CheckNoNewLease(record, shard.Shard, operation);
+                if (operation.Action == BulkAction.Move)
+                    CheckArrivals(operation, copies);
             }
 
             int queueCount = shard.Jobs.Select(job => job.Queue).Concat(shard.Queues).Distinct().Count();
@@ -44,15 +47,18 @@ public static class BulkChecker
             // No client can see the jobs of a deleted queue.
             List<ulong> order =
                 operation.Type == CommandType.DeleteQueue ? [] : operation.Processed.ConvertAll(step => step.Sequence);
-            Require.That(order.SequenceEqual(order.Order()),
-                $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}");
+            Require.That(
+                order.SequenceEqual(order.Order()),
+                $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}"
+            );
 
             // Every entry gives a turn to at least one operation, and a turn finds or processes at least one job or ends a queue.
             long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
             long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
             Require.That(
                 entries <= turns * operation.MaxConcurrent,
-                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs");
+                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs"
+            );
         }
     }
 
@@ -60,10 +66,18 @@ public static class BulkChecker
     {
         ArgumentNullException.ThrowIfNull(move);
         ArgumentNullException.ThrowIfNull(copiesByOrigin);
-        List<ulong> arrivals = [.. move.ChangedJobs.OrderBy(job => job.Sequence)
-            .SelectMany(job => copiesByOrigin[ViewText.Reference(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence))];
+        List<ulong> arrivals =
+        [
+            .. move
+                .ChangedJobs.OrderBy(job => job.Sequence)
+                .SelectMany(job =>
+                    copiesByOrigin[ViewText.Reference(job.Sequence, job.Queue.Name)!].Select(copy => copy.Sequence)
+                ),
+        ];
         Require.That(
-            arrivals.SequenceEqual(arrivals.Order()), $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}");
+            arrivals.SequenceEqual(arrivals.Order()),
+            $"P16: the jobs of {NameOf(move)} arrived as {string.Join(' ', arrivals)}"
+        );
     }
 
     public static void CheckNoNewLease(RunRecord record, ShardId shard, ModelOperation cancel)
@@ -74,7 +88,8 @@ public static class BulkChecker
         {
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
             {
-                if (grant.Fence <= cancel.FenceBefore) continue;
+                if (grant.Fence <= cancel.FenceBefore)
+                    continue;
                 bool isRetried = record.MayHaveBeenRevived(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
                 Require.That(isRetried, $"P16: {grant} in {lease}, although {NameOf(cancel)} matched the job");
             }

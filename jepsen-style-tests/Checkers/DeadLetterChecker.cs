@@ -13,16 +13,23 @@ public static class DeadLetterChecker
     {
         ArgumentNullException.ThrowIfNull(record);
         List<ModelJob> jobs = [.. (record.Truth?.Shards ?? []).SelectMany(shard => shard.Jobs)];
-        ILookup<string, ModelJob> copiesByOrigin = jobs.Where(job => job.Origin is not null).ToLookup(job => job.Origin!, StringComparer.Ordinal);
+        ILookup<string, ModelJob> copiesByOrigin = jobs.Where(job => job.Origin is not null)
+            .ToLookup(job => job.Origin!, StringComparer.Ordinal);
         foreach (ModelJob job in jobs)
         {
             List<ModelJob> copies = [.. copiesByOrigin[NameOf(job)]];
             Require.That(
-                job.MovedTo is null || copies.Exists(copy => NameOf(copy) == job.MovedTo), $"P13: job {NameOf(job)} should continue as {job.MovedTo}, which was never created");
-            if (copies.Count == 0) continue;
+                job.MovedTo is null || copies.Exists(copy => NameOf(copy) == job.MovedTo),
+                $"P13: job {NameOf(job)} should continue as {job.MovedTo}, which was never created"
+            );
+            if (copies.Count == 0)
+                continue;
             string names = string.Join(" and ", copies.Select(NameOf));
             Require.That(copies.Count == 1, $"P13: job {NameOf(job)} died or was moved once but continues as {names}");
-            Require.That(job.MovedTo is not null || job.HasMoved || job.IsInTransit || job.IsRemoved, $"P13: job {NameOf(job)} continues as {names} but is still {job.State}");
+            Require.That(
+                job.MovedTo is not null || job.HasMoved || job.IsInTransit || job.IsRemoved,
+                $"P13: job {NameOf(job)} continues as {names} but is still {job.State}"
+            );
         }
 
         return copiesByOrigin.Count;

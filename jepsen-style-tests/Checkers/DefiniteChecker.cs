@@ -22,7 +22,8 @@ public static class DefiniteChecker
     /// <param name="mayExpire">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
     public static void Check(RunRecord record, Func<LogGrant, bool> mayExpire)
     {
-        if (record.Truth is { } truth) Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayExpire);
+        if (record.Truth is { } truth)
+            Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayExpire);
     }
 
     /// <summary>Checks a history against the grants in the log.</summary>
@@ -30,14 +31,22 @@ public static class DefiniteChecker
     /// <param name="mayExpire">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
     public static void Check(History history, IEnumerable<LogGrant> log, Func<LogGrant, bool> mayExpire)
     {
-        HashSet<(int Shard, ulong Fence)> reported = [.. history.Grants.Select(pair => ((int)pair.Grant.Job.Shard.Value, pair.Grant.Fence))];
+        HashSet<(int Shard, ulong Fence)> reported =
+        [
+            .. history.Grants.Select(pair => ((int)pair.Grant.Job.Shard.Value, pair.Grant.Fence)),
+        ];
         foreach (LogGrant grant in log)
         {
-            if (reported.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call) continue;
-            Require.That(grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion", $"P2: {grant} was used, although it was never reported to a client: {call}");
-            if (!call.SpansShards) RequireNoContradiction(grant, call);
-            bool isAfterResponse = call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false }
-                && grant.Index >= call.Index;
+            if (reported.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call)
+                continue;
+            Require.That(
+                grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion",
+                $"P2: {grant} was used, although it was never reported to a client: {call}"
+            );
+            if (!call.SpansShards)
+                RequireNoContradiction(grant, call);
+            bool isAfterResponse =
+                call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false } && grant.Index >= call.Index;
             Require.That(!isAfterResponse, $"P2: {grant} was granted to a keyed request after it received jobs: {call}");
             bool isAccountedFor = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayExpire(grant);
             Require.That(isAccountedFor, $"P2: {grant} was neither reported to its request nor revoked: {call}");
@@ -50,7 +59,9 @@ public static class DefiniteChecker
         bool decided = call.End == OperationEnd.Applied && !call.Replayed;
         Require.That(
             !decided || grant.Index > call.Index || IsSecondCopyInEntry(grant, call) || IsEndedKeyedGrant(grant, call),
-            $"P2: {grant} was already in the log when its request received {(call.Code == ResultCode.Empty ? "an empty response" : "other leases")}: {call}");
+            $"P2: {grant} was already in the log when its request received "
+                + $"{(call.Code == ResultCode.Empty ? "an empty response" : "other leases")}: {call}"
+        );
     }
 
     /// <summary>

@@ -6,8 +6,8 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// P15: work that was enqueued with <c>dependsOn</c> is never leased before all its dependencies have succeeded (or ended, with
-/// <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering. Once the cluster is
-/// idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses requests and
+/// <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering. Once the cluster
+/// is idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses requests and
 /// responses, not the model's rules for dependencies. O(n log n).
 /// </summary>
 public static class DependencyChecker
@@ -22,19 +22,22 @@ public static class DependencyChecker
             from asked in call.Jobs
             where asked is { Created: true } or { Replaced: true }
             from one in asked.DependsOn
-            select new Edge(call, asked, IdOf(call, one))).ToLookup(edge => edge.Asked.Job!.Value.Key());
+            select new Edge(call, asked, IdOf(call, one))
+        ).ToLookup(edge => edge.Asked.Job!.Value.Key());
         foreach (IGrouping<JobId, Edge> job in edges)
         {
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job.Key])
             {
-                foreach (Edge edge in job.Where(edge => edge.Asked.Created || edge.Call.Index < lease.Index)) CheckLease(record, edge, lease, grant);
+                foreach (Edge edge in job.Where(edge => edge.Asked.Created || edge.Call.Index < lease.Index))
+                    CheckLease(record, edge, lease, grant);
             }
         }
 
         CheckCopies(record, edges);
         foreach (IReadOnlyDictionary<JobId, JobSnapshot> jobs in record.IdleJobs is { } idle ? [idle] : record.FinalJobs.Values)
         {
-            foreach (IGrouping<JobId, Edge> job in edges) CheckIdle(record, edges, jobs, job.Key);
+            foreach (IGrouping<JobId, Edge> job in edges)
+                CheckIdle(record, edges, jobs, job.Key);
         }
     }
 
@@ -42,22 +45,39 @@ public static class DependencyChecker
     {
         if (!edge.Asked.RunsAfterFailure)
         {
-            bool mayHaveSucceeded = record.CallsByJob[edge.Dependency].Any(call =>
-                call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TokenAccepted && !IsAfter(call, lease))));
-            Require.That(mayHaveSucceeded, $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not succeeded");
+            bool mayHaveSucceeded = record
+                .CallsByJob[edge.Dependency]
+                .Any(call =>
+                    call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TokenAccepted && !IsAfter(call, lease)))
+                );
+            Require.That(
+                mayHaveSucceeded,
+                $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not succeeded"
+            );
             return;
         }
 
         // A dependency that had ended is leased again only after a retry.
-        Operation? later = record.GrantsByJob[edge.Dependency].Select(pair => pair.Call).FirstOrDefault(call => IsAfter(call, lease));
+        Operation? later = record
+            .GrantsByJob[edge.Dependency]
+            .Select(pair => pair.Call)
+            .FirstOrDefault(call => IsAfter(call, lease));
         bool mayHaveEnded = later is null || MayHaveBeenRetried(record, edge.Dependency, later.Index);
-        Require.That(mayHaveEnded, $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not ended: {later}");
+        Require.That(
+            mayHaveEnded,
+            $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not ended: {later}"
+        );
     }
 
-    /// <summary>A copy has a new id and no dependencies, so it is recognized by its payload, which is unique to one request.</summary>
+    /// <summary>
+    /// A copy has a new id and no dependencies, so it is recognized by its payload, which is unique to one request.
+    /// </summary>
     private static void CheckCopies(RunRecord record, ILookup<JobId, Edge> edges)
     {
-        HashSet<string> payloads = [.. edges.SelectMany(job => job).Select(edge => edge.Asked.Payload).Where(payload => payload.Length > 0)];
+        HashSet<string> payloads =
+        [
+            .. edges.SelectMany(job => job).Select(edge => edge.Asked.Payload).Where(payload => payload.Length > 0),
+        ];
 
         // A repeated request whose outcome is unknown may have created a job that no response names.
         payloads.ExceptWith(UnknownEnqueues(record).Select(asked => asked.Payload));
@@ -68,29 +88,53 @@ public static class DependencyChecker
         }
     }
 
-    private static void CheckIdle(RunRecord record, ILookup<JobId, Edge> edges, IReadOnlyDictionary<JobId, JobSnapshot> jobs, JobId id)
+    private static void CheckIdle(
+        RunRecord record,
+        ILookup<JobId, Edge> edges,
+        IReadOnlyDictionary<JobId, JobSnapshot> jobs,
+        JobId id
+    )
     {
-        if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job) return;
+        if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job)
+            return;
 
         // A request whose outcome is unknown may have added dependencies by replacing the job.
-        if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace)) return;
-        List<(Edge Edge, JobSnapshot? State)> dependencies = [.. edges[id].Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency)))];
-        string names = string.Join(' ', dependencies.Select(one => $"{one.Edge.Dependency} ({one.State?.State.ToString() ?? "gone"})"));
+        if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace))
+            return;
+        List<(Edge Edge, JobSnapshot? State)> dependencies =
+        [
+            .. edges[id].Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency))),
+        ];
+        string names = string.Join(
+            ' ',
+            dependencies.Select(one => $"{one.Edge.Dependency} ({one.State?.State.ToString() ?? "gone"})")
+        );
         if (job.State == JobState.Blocked)
         {
             // Only a retry leaves a job waiting for a dependency that is dead or cancelled.
-            bool hasReason = dependencies.Exists(one => one.State is { IsFinished: false }
-                || (one.State is { State: not JobState.Succeeded, MovedTo: null } && !one.Edge.Asked.RunsAfterFailure
-                    && MayHaveBeenRetried(record, id, End)));
+            bool hasReason = dependencies.Exists(one =>
+                one.State is { IsFinished: false }
+                || (
+                    one.State is { State: not JobState.Succeeded, MovedTo: null }
+                    && !one.Edge.Asked.RunsAfterFailure
+                    && MayHaveBeenRetried(record, id, End)
+                )
+            );
             Require.That(hasReason, $"P15: job {id} still waits although all its dependencies have ended: {names}");
             return;
         }
 
         // The API does not revive a job together with its dependency if the job's unique key is in use or the dependency was
         // acked late.
-        bool isLeftBehind = !job.HasUniqueKey
-            && dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency));
-        Require.That(!isLeftBehind, $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}");
+        bool isLeftBehind =
+            !job.HasUniqueKey
+            && dependencies.TrueForAll(one =>
+                one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency)
+            );
+        Require.That(
+            !isLeftBehind,
+            $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}"
+        );
     }
 
     /// <summary>If the log is known, a request without a response that is not in the log had no effect.</summary>
@@ -105,9 +149,10 @@ public static class DependencyChecker
     private static bool MayHaveBeenAckedLate(RunRecord record, JobId job) =>
         record.Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
 
-    internal static JobId IdOf(Operation enqueue, Dependency one) => one.Slot == 0
-        ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key()
-        : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
+    internal static JobId IdOf(Operation enqueue, Dependency one) =>
+        one.Slot == 0
+            ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key()
+            : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
 
     /// <summary>
     /// Returns whether <paramref name="call"/> definitely took effect after <paramref name="other"/>. Calls to different shards

@@ -24,8 +24,10 @@ public static class EarlyChecker
         {
             List<(Operation Call, Grant Grant)> inOrder = [.. grants];
             CheckStamps(record, grants.Key, inOrder, late);
-            foreach ((Operation call, long delayMs) in Delays(record, grants.Key)) CheckDelay(record, grants.Key, inOrder, call, delayMs);
-            foreach ((Operation call, long runAtMs) in Times(record, grants.Key)) CheckTime(record, grants.Key, inOrder, call, runAtMs);
+            foreach ((Operation call, long delayMs) in Delays(record, grants.Key))
+                CheckDelay(record, grants.Key, inOrder, call, delayMs);
+            foreach ((Operation call, long runAtMs) in Times(record, grants.Key))
+                CheckTime(record, grants.Key, inOrder, call, runAtMs);
         }
 
         late.Sort();
@@ -39,9 +41,14 @@ public static class EarlyChecker
     {
         foreach ((Operation call, Grant grant) in grants)
         {
-            if (record.StampOf(job, call.Index) is not { } at) continue;
-            Require.That(grant.RunAtMs <= at + call.PullAheadMs, $"P5: {grant} was granted at {at} but is not due until {grant.RunAtMs}: {call}");
-            if (grant.Attempt == 1 && grant.RunAtMs <= at) late.Add(at - grant.RunAtMs);
+            if (record.StampOf(job, call.Index) is not { } at)
+                continue;
+            Require.That(
+                grant.RunAtMs <= at + call.PullAheadMs,
+                $"P5: {grant} was granted at {at} but is not due until {grant.RunAtMs}: {call}"
+            );
+            if (grant.Attempt == 1 && grant.RunAtMs <= at)
+                late.Add(at - grant.RunAtMs);
         }
     }
 
@@ -50,13 +57,16 @@ public static class EarlyChecker
     {
         foreach ((Operation call, long? delayMs, _) in Schedules(record, job))
         {
-            if (delayMs is { } delay) yield return (call, delay);
+            if (delayMs is { } delay)
+                yield return (call, delay);
         }
 
         foreach (Operation call in Endings(record, job))
         {
-            if (call.Kind == OperationKind.Ack) continue;
-            if ((call.DelayMs ?? BackOff(record, job, call)) is { } delay) yield return (call, delay);
+            if (call.Kind == OperationKind.Ack)
+                continue;
+            if ((call.DelayMs ?? BackOff(record, job, call)) is { } delay)
+                yield return (call, delay);
         }
     }
 
@@ -67,12 +77,14 @@ public static class EarlyChecker
     {
         foreach ((Operation call, _, long? runAtMs) in Schedules(record, job))
         {
-            if (runAtMs is { } runAt) yield return (call, runAt);
+            if (runAtMs is { } runAt)
+                yield return (call, runAt);
         }
 
         foreach (Operation call in Endings(record, job))
         {
-            if (call is { Kind: OperationKind.Reschedule, RunAtMs: { } runAt }) yield return (call, runAt);
+            if (call is { Kind: OperationKind.Reschedule, RunAtMs: { } runAt })
+                yield return (call, runAt);
         }
     }
 
@@ -81,11 +93,16 @@ public static class EarlyChecker
     /// wins.
     /// </summary>
     private static IEnumerable<(Operation Call, long? DelayMs, long? RunAtMs)> Schedules(RunRecord record, JobId job) =>
-        record.EnqueuesByJob[job].Where(pair => !pair.Call.Replayed && (pair.Asked.Created || pair.Asked.Replaced == true))
+        record
+            .EnqueuesByJob[job]
+            .Where(pair => !pair.Call.Replayed && (pair.Asked.Created || pair.Asked.Replaced == true))
             .GroupBy(pair => pair.Call, (call, pairs) => (call, pairs.Last().Asked.DelayMs, pairs.Last().Asked.RunAtMs))
-            .Concat(record.CallsByJob[job].Where(call =>
-                call is { Kind: OperationKind.Change, IsTimed: true, IsOk: true, Replayed: false })
-                .Select(call => (call, call.DelayMs, call.RunAtMs)));
+            .Concat(
+                record
+                    .CallsByJob[job]
+                    .Where(call => call is { Kind: OperationKind.Change, IsTimed: true, IsOk: true, Replayed: false })
+                    .Select(call => (call, call.DelayMs, call.RunAtMs))
+            );
 
     /// <summary>Returns the calls that definitely ended a lease of the job.</summary>
     private static IEnumerable<Operation> Endings(RunRecord record, JobId job)
@@ -95,9 +112,13 @@ public static class EarlyChecker
         {
             // A repeated call gets the same response but changes nothing. A successful call may be such a repeat if a call with
             // an unknown outcome came first.
-            if (!call.TokenAccepted || call.Kind == OperationKind.Extend || !ended.Add(call.Fence)) continue;
-            bool first = !record.CallsByJob[job].Any(other => other != call && other.IsOnLease && other.Fence == call.Fence && other.IsOpen);
-            if (first && !call.Replayed) yield return call;
+            if (!call.TokenAccepted || call.Kind == OperationKind.Extend || !ended.Add(call.Fence))
+                continue;
+            bool first = !record
+                .CallsByJob[job]
+                .Any(other => other != call && other.IsOnLease && other.Fence == call.Fence && other.IsOpen);
+            if (first && !call.Replayed)
+                yield return call;
         }
     }
 
@@ -107,50 +128,90 @@ public static class EarlyChecker
     /// </summary>
     private static long? BackOff(RunRecord record, JobId job, Operation call)
     {
-        if (call is not { Kind: OperationKind.Nack, Dead: false }) return null;
+        if (call is not { Kind: OperationKind.Nack, Dead: false })
+            return null;
         return record.AttemptOf(call.Job!.Value, call.Fence) is { } attempt && record.RetryOf(call.Job.Value) is { } retry
             ? ModelBackOff.MinMs(retry, attempt)
             : null;
     }
 
-    private static void CheckDelay(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, Operation call, long delayMs)
+    private static void CheckDelay(
+        RunRecord record,
+        JobId job,
+        List<(Operation Call, Grant Grant)> grants,
+        Operation call,
+        long delayMs
+    )
     {
-        if (Next(record, job, grants, call) is not { } next) return;
+        if (Next(record, job, grants, call) is not { } next)
+            return;
         (Operation lease, Grant grant) = next;
         delayMs -= AllowedAheadMs(call, lease);
         if (record.StampOf(job, call.Index) is { } from && record.StampOf(job, lease.Index) is { } at)
-            Require.That(at >= from + delayMs, $"P5: {grant} was granted at {at}, {from + delayMs - at} ms too early after {call}");
+            Require.That(
+                at >= from + delayMs,
+                $"P5: {grant} was granted at {at}, {from + delayMs - at} ms too early after {call}"
+            );
         double soonest = call.InvokedNs + (((record.SlowestClock * delayMs) - record.LagMs(job.Shard, call.Index)) * 1e6);
         Require.That(
-            lease.ReturnedNs >= soonest, $"P5: {lease} returned {(soonest - lease.ReturnedNs) / 1e6:0} ms too early after {call}");
+            lease.ReturnedNs >= soonest,
+            $"P5: {lease} returned {(soonest - lease.ReturnedNs) / 1e6:0} ms too early after {call}"
+        );
     }
 
-    private static void CheckTime(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, Operation call, long runAtMs)
+    private static void CheckTime(
+        RunRecord record,
+        JobId job,
+        List<(Operation Call, Grant Grant)> grants,
+        Operation call,
+        long runAtMs
+    )
     {
-        if (Next(record, job, grants, call) is not { } next) return;
+        if (Next(record, job, grants, call) is not { } next)
+            return;
         if (record.StampOf(job, next.Call.Index) is { } at)
-            Require.That(at + AllowedAheadMs(call, next.Call) >= runAtMs,
-                $"P5: {next.Grant} was granted at {at}, {runAtMs - at} ms before the time set by {call}");
+            Require.That(
+                at + AllowedAheadMs(call, next.Call) >= runAtMs,
+                $"P5: {next.Grant} was granted at {at}, {runAtMs - at} ms before the time set by {call}"
+            );
     }
 
     /// <summary>
     /// Returns the first grant after the call if it must respect the due time that the call set; otherwise null.
     /// </summary>
-    private static (Operation Call, Grant Grant)? Next(RunRecord record, JobId job, List<(Operation Call, Grant Grant)> grants, Operation call)
+    private static (Operation Call, Grant Grant)? Next(
+        RunRecord record,
+        JobId job,
+        List<(Operation Call, Grant Grant)> grants,
+        Operation call
+    )
     {
         int next = FirstAfter(grants, call.Index);
-        if (next == grants.Count) return null;
+        if (next == grants.Count)
+            return null;
         // The job was pulled ahead in the same entry that set its due time, so the next grant belongs to another attempt.
-        if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index)) return null;
+        if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index))
+            return null;
         (Operation lease, Grant grant) = grants[next];
         // Retrying a job that died, or was cancelled while waiting, makes it due immediately, regardless of earlier delays.
         bool retried = record.MayHaveBeenRevived(job, JobState.Dead, call.Index, lease.Index);
-        if (record.MayHaveNewDueTime(job, call.Index, lease.Index, except: call) || retried
-            || WasGrantedBetween(record, job, call, grant)) return null;
+        if (
+            record.MayHaveNewDueTime(job, call.Index, lease.Index, except: call)
+            || retried
+            || WasGrantedBetween(record, job, call, grant)
+        )
+            return null;
         // Changing the due time leaves the token of an expired lease valid, and a late call with that token sets its own due
         // time.
-        bool isLate = call.Kind == OperationKind.Change && record.CallsByJob[job].Any(late =>
-            late.IsOnLease && late.Fence < grant.Fence && (late.IsOpen || (late.TokenAccepted && late.Index >= call.Index)));
+        bool isLate =
+            call.Kind == OperationKind.Change
+            && record
+                .CallsByJob[job]
+                .Any(late =>
+                    late.IsOnLease
+                    && late.Fence < grant.Fence
+                    && (late.IsOpen || (late.TokenAccepted && late.Index >= call.Index))
+                );
         return isLate ? null : (lease, grant);
     }
 
@@ -161,18 +222,26 @@ public static class EarlyChecker
     /// Returns whether the job was granted in between to a request that may pull jobs ahead and that received no response. The
     /// end of that lease then determines the next due time.
     /// </summary>
-    private static bool WasGrantedBetween(RunRecord record, JobId job, Operation call, Grant grant) => record.Truth?.GrantsByJob[job.Key()].Any(
-        other => other.Index >= call.Index && other.Fence > call.Fence && other.Fence < grant.Fence
-            && other.Call is null or { PullAheadMs: > 0 }) == true;
+    private static bool WasGrantedBetween(RunRecord record, JobId job, Operation call, Grant grant) =>
+        record
+            .Truth?.GrantsByJob[job.Key()]
+            .Any(other =>
+                other.Index >= call.Index
+                && other.Fence > call.Fence
+                && other.Fence < grant.Fence
+                && other.Call is null or { PullAheadMs: > 0 }
+            ) == true;
 
     private static int FirstAfter(List<(Operation Call, Grant Grant)> grants, LogIndex index)
     {
         int low = 0;
-        for (int high = grants.Count; low < high;)
+        for (int high = grants.Count; low < high; )
         {
             int middle = (low + high) / 2;
-            if (grants[middle].Call.Index > index) high = middle;
-            else low = middle + 1;
+            if (grants[middle].Call.Index > index)
+                high = middle;
+            else
+                low = middle + 1;
         }
 
         return low;

@@ -21,16 +21,30 @@ public static class FinishingChecker
     private const long StalledNs = 2_500_000_000;
 
     private static readonly string[] ForbiddenRejections =
-        [DiskFull, nameof(ResultCode.StateFull), nameof(ResultCode.QueueFull), nameof(ResultCode.TooManyQueues), nameof(ResultCode.IdempotencyFull)];
+    [
+        DiskFull,
+        nameof(ResultCode.StateFull),
+        nameof(ResultCode.QueueFull),
+        nameof(ResultCode.TooManyQueues),
+        nameof(ResultCode.IdempotencyFull),
+    ];
 
     public static void Check(RunRecord record)
     {
         foreach (Operation call in record.History.Operations)
         {
-            if (!call.IsFinishing || call.Refusal is not { } reason) continue;
-            Require.That(!ForbiddenRejections.Contains(reason), $"P11: calls that finish work must be admitted even when new work is rejected, but this one was rejected as {reason}: {call}");
+            if (!call.IsFinishing || call.Refusal is not { } reason)
+                continue;
+            Require.That(
+                !ForbiddenRejections.Contains(reason),
+                $"P11: calls that finish work must be admitted even when new work is rejected, "
+                    + $"but this one was rejected as {reason}: {call}"
+            );
             bool isStalled = call.ReturnedNs - call.InvokedNs >= StalledNs;
-            Require.That(reason != Overloaded || call.FoundNoCapacity || isStalled, $"P11: {call} was rejected as {reason} although there was capacity for calls that finish work");
+            Require.That(
+                reason != Overloaded || call.FoundNoCapacity || isStalled,
+                $"P11: {call} was rejected as {reason} although there was capacity for calls that finish work"
+            );
         }
     }
 }

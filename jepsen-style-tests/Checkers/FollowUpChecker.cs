@@ -22,9 +22,14 @@ public static class FollowUpChecker
                 ? QueueName.ShardOf(Encoding.UTF8.GetBytes(dead.Letter.Queue), shards.Count)
                 : message.To;
             long[] taken =
-                [.. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At)];
+            [
+                .. shards[to.Value].Received.Where(received => received.Key == message.Key).Select(received => received.At),
+            ];
             string name = $"message {message.Number} from shard {message.From.Value} to shard {to.Value}";
-            Require.That(taken.Length > 0 || !message.IsDelivered, $"P13: {name} was discarded by the sender but never accepted by the target");
+            Require.That(
+                taken.Length > 0 || !message.IsDelivered,
+                $"P13: {name} was discarded by the sender but never accepted by the target"
+            );
             Require.That(taken.Length < 2, $"P13: {name} was accepted {taken.Length} times");
         }
 

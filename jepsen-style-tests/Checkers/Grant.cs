@@ -6,4 +6,13 @@ namespace RaftQueue.Checkers;
 /// A lease that was returned to a client. Times are cluster time in Unix ms; <see cref="LeaseMs"/> is the granted duration.
 /// </summary>
 public sealed record Grant(
-    JobId Job, ulong Fence, string Queue, string Payload, long RunAtMs, long Attempt, long Version, long ExpiresAtMs, long LeaseMs);
+    JobId Job,
+    ulong Fence,
+    string Queue,
+    string Payload,
+    long RunAtMs,
+    long Attempt,
+    long Version,
+    long ExpiresAtMs,
+    long LeaseMs
+);

@@ -21,9 +21,12 @@ public sealed class GroundTruth
     {
         foreach (Operation operation in history.Operations)
         {
-            if (operation.Request is { } request) _byRequest.Add(request, operation);
-            if (operation is { Kind: OperationKind.Lease, IdempotencyKey: null }) _byWorker.Add(operation.Worker, operation);
-            if (operation.Mark is { } mark) _byMark.Add(mark, operation);
+            if (operation.Request is { } request)
+                _byRequest.Add(request, operation);
+            if (operation is { Kind: OperationKind.Lease, IdempotencyKey: null })
+                _byWorker.Add(operation.Worker, operation);
+            if (operation.Mark is { } mark)
+                _byMark.Add(mark, operation);
         }
     }
 
@@ -39,15 +42,25 @@ public sealed class GroundTruth
     /// <param name="logs">The log entries of each shard.</param>
     /// <param name="audits">For each shard, the indexes at which to compute <see cref="ShardGroundTruth.RootHashes"/>.</param>
     public static GroundTruth Replay(
-        History history, IReadOnlyList<IReadOnlyList<ReadOnlyMemory<byte>>> logs, IReadOnlyList<IReadOnlySet<long>>? audits = null)
+        History history,
+        IReadOnlyList<IReadOnlyList<ReadOnlyMemory<byte>>> logs,
+        IReadOnlyList<IReadOnlySet<long>>? audits = null
+    )
     {
         ArgumentNullException.ThrowIfNull(history);
         ArgumentNullException.ThrowIfNull(logs);
         var truth = new GroundTruth(history);
-        ILookup<int, Operation> reads = history.Operations
-            .Where(operation => IsEmptyLease(operation) || (operation is { End: OperationEnd.Applied, Answer: not null } && IsRead(operation)))
+        ILookup<int, Operation> reads = history
+            .Operations.Where(operation =>
+                IsEmptyLease(operation) || (operation is { End: OperationEnd.Applied, Answer: not null } && IsRead(operation))
+            )
             .ToLookup(operation => (int)operation.Shard.Value);
-        truth.Shards = [.. logs.Select((log, shard) => new ShardGroundTruth(truth, new ShardId((ushort)shard), log, reads[shard], audits?[shard]))];
+        truth.Shards =
+        [
+            .. logs.Select(
+                (log, shard) => new ShardGroundTruth(truth, new ShardId((ushort)shard), log, reads[shard], audits?[shard])
+            ),
+        ];
         truth.Compare(history);
         return truth;
     }
@@ -60,7 +73,8 @@ public sealed class GroundTruth
     }
 
     /// <summary>The leases in the log, by job, in log order.</summary>
-    public ILookup<JobId, LogGrant> GrantsByJob => _grantsByJob ??= Shards.SelectMany(shard => shard.Grants).ToLookup(grant => grant.Job);
+    public ILookup<JobId, LogGrant> GrantsByJob =>
+        _grantsByJob ??= Shards.SelectMany(shard => shard.Grants).ToLookup(grant => grant.Job);
 
     /// <summary>Returns the timestamp of an entry (cluster time, Unix ms).</summary>
     public long StampOf(ShardId shard, LogIndex index) => Shards[shard.Value].StampOf(index);
@@ -70,8 +84,10 @@ public sealed class GroundTruth
     /// <summary>Returns the call that produced a command, or null if the call is not in the history.</summary>
     internal Operation? CallOf(in CommandFrame frame)
     {
-        if (_byRequest.TryGetValue((frame.Origin, frame.RequestNumber), out Operation? call)) return call;
-        if ((CommandType)frame.Type == CommandType.Lease) return _byWorker.GetValueOrDefault(Model.CommandText.Worker(frame.Body));
+        if (_byRequest.TryGetValue((frame.Origin, frame.RequestNumber), out Operation? call))
+            return call;
+        if ((CommandType)frame.Type == CommandType.Lease)
+            return _byWorker.GetValueOrDefault(Model.CommandText.Worker(frame.Body));
         return _byMark.Count > 0 && Model.CommandText.Mark(frame) is { } mark ? _byMark.GetValueOrDefault(mark) : null;
     }
 
@@ -84,18 +100,26 @@ public sealed class GroundTruth
     {
         foreach (Operation call in history.Operations)
         {
-            if (call.End != OperationEnd.Applied || IsRead(call) || call.Code == ResultCode.Empty) continue;
-            if (call.Request is null && call.Mark is null && call.Kind != OperationKind.Lease) continue;
+            if (call.End != OperationEnd.Applied || IsRead(call) || call.Code == ResultCode.Empty)
+                continue;
+            if (call.Request is null && call.Mark is null && call.Kind != OperationKind.Lease)
+                continue;
             string property = call.Kind == OperationKind.Enqueue ? "P1" : "P10";
-            if (!_foundInLog.Contains(call)) ReportDifference($"an acknowledged call is missing from the log: {call}", property);
+            if (!_foundInLog.Contains(call))
+                ReportDifference($"an acknowledged call is missing from the log: {call}", property);
         }
     }
 
     /// <summary>
     /// Returns whether the call is a lease request with an empty response. Like a read, it does not appear in the log.
     /// </summary>
-    private static bool IsEmptyLease(Operation operation) => operation is { Kind: OperationKind.Lease, End: OperationEnd.Applied, Code: ResultCode.Empty };
+    private static bool IsEmptyLease(Operation operation) =>
+        operation is { Kind: OperationKind.Lease, End: OperationEnd.Applied, Code: ResultCode.Empty };
 
     private static bool IsRead(Operation operation) =>
-        operation.Kind is OperationKind.Read or OperationKind.ReadQueue or OperationKind.ListQueues or OperationKind.ReadOperation;
+        operation.Kind
+            is OperationKind.Read
+                or OperationKind.ReadQueue
+                or OperationKind.ListQueues
+                or OperationKind.ReadOperation;
 }

@@ -16,32 +16,51 @@ public static class GroupChecker
     {
         ArgumentNullException.ThrowIfNull(record);
         record.Truth?.RequireSame("P7");
-        Dictionary<string, long> concurrency = record.History.Operations
-            .Where(call => call is { Kind: OperationKind.PutQueue, GroupConcurrency: not null })
+        Dictionary<string, long> concurrency = record
+            .History.Operations.Where(call => call is { Kind: OperationKind.PutQueue, GroupConcurrency: not null })
             .GroupBy(call => call.Queue, StringComparer.Ordinal)
             .ToDictionary(puts => puts.Key, puts => puts.Max(put => put.GroupConcurrency!.Value), StringComparer.Ordinal);
-        var groups = record.History.Ok(OperationKind.Enqueue)
-            .SelectMany(call => call.Jobs.Where(asked => asked is { Created: true, Group: not null }).Select(asked => (call.Queue, Group: asked.Group!, Job: asked.Job!.Value.Key())))
+        var groups = record
+            .History.Ok(OperationKind.Enqueue)
+            .SelectMany(call =>
+                call.Jobs.Where(asked => asked is { Created: true, Group: not null })
+                    .Select(asked => (call.Queue, Group: asked.Group!, Job: asked.Job!.Value.Key()))
+            )
             .Distinct()
             .GroupBy(job => (job.Queue, job.Group), job => job.Job);
         foreach (IGrouping<(string Queue, string Group), JobId> group in groups)
         {
             long maxConcurrency = concurrency.GetValueOrDefault(group.Key.Queue, 1);
             CheckConcurrency(record, group, maxConcurrency);
-            if (maxConcurrency == 1) CheckOrder(record, group);
+            if (maxConcurrency == 1)
+                CheckOrder(record, group);
         }
     }
 
-    private static void CheckConcurrency(RunRecord record, IGrouping<(string Queue, string Group), JobId> group, long maxConcurrency)
+    private static void CheckConcurrency(
+        RunRecord record,
+        IGrouping<(string Queue, string Group), JobId> group,
+        long maxConcurrency
+    )
     {
         var inProgress = new PriorityQueue<(Operation Call, Grant Grant), long>();
-        foreach ((Operation call, Grant grant, long end) in group.SelectMany(job => InProgressSpans(record, job)).OrderBy(held => held.Call.Index.Value).ThenBy(held => held.Grant.Fence))
+        foreach (
+            (Operation call, Grant grant, long end) in group
+                .SelectMany(job => InProgressSpans(record, job))
+                .OrderBy(held => held.Call.Index.Value)
+                .ThenBy(held => held.Grant.Fence)
+        )
         {
-            while (inProgress.TryPeek(out _, out long until) && until <= call.Index.Value) inProgress.Dequeue();
+            while (inProgress.TryPeek(out _, out long until) && until <= call.Index.Value)
+                inProgress.Dequeue();
             if (inProgress.Count >= maxConcurrency)
             {
                 inProgress.TryPeek(out (Operation Call, Grant Grant) other, out long until);
-                Require.That(false, $"P7: {grant} was granted at {call.Index}, while another job of group {group.Key} was in progress until {until}: {other.Grant} at {other.Call.Index}");
+                Require.That(
+                    false,
+                    $"P7: {grant} was granted at {call.Index}, while another job of group {group.Key} was in progress "
+                        + $"until {until}: {other.Grant} at {other.Call.Index}"
+                );
             }
 
             inProgress.Enqueue((call, grant), end);
@@ -55,7 +74,10 @@ public static class GroupChecker
         for (int i = 0; i < grants.Count; i++)
         {
             (Operation call, Grant grant) = grants[i];
-            List<Operation> uses = [.. record.CallsByJob[job].Where(use => use.IsOnLease && use.Fence == grant.Fence && !use.Replayed)];
+            List<Operation> uses =
+            [
+                .. record.CallsByJob[job].Where(use => use.IsOnLease && use.Fence == grant.Fence && !use.Replayed),
+            ];
             Operation? extend = uses.LastOrDefault(use => use is { Kind: OperationKind.Extend, TokenAccepted: true });
             long end = extend?.Index.Value ?? 0;
             Operation[] endings = [.. uses.Where(use => use.Kind != OperationKind.Extend && (use.TokenAccepted || use.IsOpen))];
@@ -63,10 +85,15 @@ public static class GroupChecker
             {
                 // Only an ack can take effect after the job has died because its lease expired.
                 bool isInTime = record.StampOf(job, endings[0].Index) < (extend?.ExpiresAtMs ?? grant.ExpiresAtMs);
-                if (isInTime || endings[0].Kind != OperationKind.Ack) end = Math.Max(end, endings[0].Index.Value);
+                if (isInTime || endings[0].Kind != OperationKind.Ack)
+                    end = Math.Max(end, endings[0].Index.Value);
             }
 
-            if (i + 1 < grants.Count && endings.All(use => use.Kind == OperationKind.Nack) && IsNextAttempt(record, job, grants[i], grants[i + 1]))
+            if (
+                i + 1 < grants.Count
+                && endings.All(use => use.Kind == OperationKind.Nack)
+                && IsNextAttempt(record, job, grants[i], grants[i + 1])
+            )
                 end = grants[i + 1].Call.Index.Value;
             yield return (call, grant, end);
         }
@@ -76,7 +103,12 @@ public static class GroupChecker
     /// Returns whether the job failed and stayed unfinished between the two leases. A new due time does not release its slot in
     /// the group.
     /// </summary>
-    private static bool IsNextAttempt(RunRecord record, JobId job, (Operation Call, Grant Grant) one, (Operation Call, Grant Grant) next) =>
+    private static bool IsNextAttempt(
+        RunRecord record,
+        JobId job,
+        (Operation Call, Grant Grant) one,
+        (Operation Call, Grant Grant) next
+    ) =>
         next.Grant.Attempt == one.Grant.Attempt + 1
         && !record.MayHaveBeenRevived(job, JobState.Dead, one.Call.Index, next.Call.Index);
 
@@ -85,14 +117,21 @@ public static class GroupChecker
         (Operation Call, Grant Grant) last = default; // the last lease among the jobs that became due earlier
         (Operation Call, Grant Grant) latest = default;
         // No response reveals when a job with dependencies became due.
-        var firsts = group.Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Asked.DependsOn.Count > 0)).Select(job => record.GrantsByJob[job].FirstOrDefault()).Where(first => first is { Call.PullAheadMs: 0, Grant.Attempt: 1 });
+        var firsts = group
+            .Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Asked.DependsOn.Count > 0))
+            .Select(job => record.GrantsByJob[job].FirstOrDefault())
+            .Where(first => first is { Call.PullAheadMs: 0, Grant.Attempt: 1 });
         foreach ((Operation Call, Grant Grant) first in firsts.OrderBy(first => first.Grant.RunAtMs))
         {
-            if (latest.Grant is not null && latest.Grant.RunAtMs < first.Grant.RunAtMs) last = latest;
+            if (latest.Grant is not null && latest.Grant.RunAtMs < first.Grant.RunAtMs)
+                last = latest;
             Require.That(
                 last.Call is null || last.Call.Index <= first.Call.Index,
-                $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, was granted before {last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}");
-            if (latest.Call is null || latest.Call.Index <= first.Call.Index) latest = first;
+                $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, was granted before "
+                    + $"{last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}"
+            );
+            if (latest.Call is null || latest.Call.Index <= first.Call.Index)
+                latest = first;
         }
     }
 }

@@ -22,7 +22,8 @@ public sealed class History(Func<long> nowMicroseconds, Action<string> report)
     /// <summary>Returns the current time in nanoseconds. Successive results increase strictly.</summary>
     public long NextNs() => _lastNs = Math.Max(_lastNs + 1, nowMicroseconds() * 1000);
 
-    public IEnumerable<Operation> Ok(OperationKind kind) => _operations.Where(operation => operation.Kind == kind && operation.IsOk);
+    public IEnumerable<Operation> Ok(OperationKind kind) =>
+        _operations.Where(operation => operation.Kind == kind && operation.IsOk);
 
     public IEnumerable<(Operation Call, Grant Grant)> Grants =>
         Ok(OperationKind.Lease).SelectMany(operation => operation.Grants.Select(grant => (operation, grant)));
@@ -52,7 +53,8 @@ public sealed class History(Func<long> nowMicroseconds, Action<string> report)
     {
         // FNV-1a over the time and the text.
         ulong hash = (EventHash ^ (ulong)nowMicroseconds()) * 1099511628211;
-        foreach (char character in description) hash = (hash ^ character) * 1099511628211;
+        foreach (char character in description)
+            hash = (hash ^ character) * 1099511628211;
         EventHash = hash;
     }
 }

@@ -17,7 +17,9 @@ public static class HistoryFile
         Converters =
         {
             new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower, allowIntegerValues: false),
-            new TextConverter<JobId>(static text => JobId.TryParse(System.Text.Encoding.UTF8.GetBytes(text), out JobId id) ? id : null),
+            new TextConverter<JobId>(static text =>
+                JobId.TryParse(System.Text.Encoding.UTF8.GetBytes(text), out JobId id) ? id : null
+            ),
             new NumberConverter<ShardId>(static shard => shard.Value, static number => new ShardId((ushort)number)),
             new NumberConverter<LogIndex>(static index => index.Value, static number => new LogIndex(number)),
         },
@@ -26,7 +28,8 @@ public static class HistoryFile
     public static void Write(TextWriter into, IEnumerable<Operation> operations)
     {
         ArgumentNullException.ThrowIfNull(into);
-        foreach (Operation operation in operations) into.WriteLine(JsonSerializer.Serialize(operation, Options));
+        foreach (Operation operation in operations)
+            into.WriteLine(JsonSerializer.Serialize(operation, Options));
     }
 
     /// <summary>Reads a history.</summary>
@@ -40,9 +43,11 @@ public static class HistoryFile
             try
             {
                 Operation? operation = JsonSerializer.Deserialize<Operation>(text, Options);
-                if (operation is null) throw new JsonException("null");
+                if (operation is null)
+                    throw new JsonException("null");
                 // A rejection that was decided by applying a log entry has a log index.
-                if (operation.End == OperationEnd.NotApplied && operation.Index > LogIndex.Zero) operation.End = OperationEnd.Applied;
+                if (operation.End == OperationEnd.NotApplied && operation.Index > LogIndex.Zero)
+                    operation.End = OperationEnd.Applied;
                 operations.Add(operation);
             }
             catch (JsonException exception)
@@ -60,14 +65,17 @@ public static class HistoryFile
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             parse(reader.GetString() ?? "") ?? throw new JsonException($"invalid {typeof(T).Name}: {reader.GetString()}");
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString());
     }
 
     private sealed class NumberConverter<T>(Func<T, long> toNumber, Func<long, T> fromNumber) : JsonConverter<T>
         where T : struct
     {
-        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => fromNumber(reader.GetInt64());
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            fromNumber(reader.GetInt64());
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteNumberValue(toNumber(value));
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(toNumber(value));
     }
 }

@@ -18,16 +18,27 @@ public static class IdempotencyChecker
         var keyed = record.History.Operations.Where(call => call.IdempotencyKey is not null && call.IsOk);
         // A call without a response may be the original that a later call replays. If the log is known, it resolves this for all
         // calls except leases.
-        HashSet<(ShardId, string)> open = [.. record.History.Operations
-            .Where(call => call.IdempotencyKey is not null && call.IsOpen && (record.Truth is null || call.Kind == OperationKind.Lease))
-            .Select(call => (call.Shard, call.IdempotencyKey!))];
+        HashSet<(ShardId, string)> open =
+        [
+            .. record
+                .History.Operations.Where(call =>
+                    call.IdempotencyKey is not null && call.IsOpen && (record.Truth is null || call.Kind == OperationKind.Lease)
+                )
+                .Select(call => (call.Shard, call.IdempotencyKey!)),
+        ];
         foreach (var key in keyed.GroupBy(call => (call.Shard, call.IdempotencyKey!)))
         {
-            CheckKey(record, key.Key.Shard, [.. key.OrderBy(call => call.Index.Value).ThenBy(call => call.Replayed)], open.Contains(key.Key));
+            CheckKey(
+                record,
+                key.Key.Shard,
+                [.. key.OrderBy(call => call.Index.Value).ThenBy(call => call.Replayed)],
+                open.Contains(key.Key)
+            );
         }
 
         CheckPayloads(record);
-        if (record.Truth is { } truth) CheckEmptyRepeats(record, truth);
+        if (record.Truth is { } truth)
+            CheckEmptyRepeats(record, truth);
     }
 
     /// <summary>
@@ -35,16 +46,27 @@ public static class IdempotencyChecker
     /// </summary>
     private static void CheckEmptyRepeats(RunRecord record, GroundTruth truth)
     {
-        ILookup<(ShardId, string), LogGrant> byKey = truth.Shards.SelectMany(shard => shard.Grants)
+        ILookup<(ShardId, string), LogGrant> byKey = truth
+            .Shards.SelectMany(shard => shard.Grants)
             .Where(grant => grant.Call?.IdempotencyKey is not null)
             .ToLookup(grant => (grant.Job.Shard, grant.Call!.IdempotencyKey!));
         foreach (Operation call in record.History.Operations)
         {
-            if (call is not { Kind: OperationKind.Lease, End: OperationEnd.Applied, Code: ResultCode.Empty, IdempotencyKey: { } key }) continue;
-            LogGrant? alive = byKey[(call.Shard, key)].FirstOrDefault(grant =>
-                grant.Index <= call.Index && (grant.EndedBy is null || grant.EndIndex > call.Index)
-                && truth.StampOf(call.Shard, call.Index) < grant.StampMs + record.IdempotencyWindowMs);
-            Require.That(alive is null, $"P9: {call} got a response that there is nothing to lease, but its key still has {alive}");
+            if (
+                call
+                is not { Kind: OperationKind.Lease, End: OperationEnd.Applied, Code: ResultCode.Empty, IdempotencyKey: { } key }
+            )
+                continue;
+            LogGrant? alive = byKey[(call.Shard, key)]
+                .FirstOrDefault(grant =>
+                    grant.Index <= call.Index
+                    && (grant.EndedBy is null || grant.EndIndex > call.Index)
+                    && truth.StampOf(call.Shard, call.Index) < grant.StampMs + record.IdempotencyWindowMs
+                );
+            Require.That(
+                alive is null,
+                $"P9: {call} got a response that there is nothing to lease, but its key still has {alive}"
+            );
         }
     }
 
@@ -56,15 +78,23 @@ public static class IdempotencyChecker
             bool fresh = !call.Replayed;
             if (fresh && first is not null && !HasKeyExpired(record, shard, first, call))
                 throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to both {call} and {first}");
-            if (fresh) first = call;
-            if (first is null || fresh || mayReplayOpen) continue;
+            if (fresh)
+                first = call;
+            if (first is null || fresh || mayReplayOpen)
+                continue;
             // After the window, the replayed outcome is that of a copy of the original request that its node resent.
-            if (HasKeyExpired(record, shard, first, call)) continue;
+            if (HasKeyExpired(record, shard, first, call))
+                continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
             IEnumerable<JobId?> mine = call.Jobs.Select(asked => asked.Job?.Key());
             Require.That(
-                mine.SequenceEqual(first.Jobs.Select(asked => asked.Job?.Key())), $"P9: {call} replays {first} but returns other jobs: {string.Join(' ', mine)}");
-            Require.That(HasSameOutcome(call, first), $"P9: {call} replays {first} but reports a different outcome for its leases");
+                mine.SequenceEqual(first.Jobs.Select(asked => asked.Job?.Key())),
+                $"P9: {call} replays {first} but returns other jobs: {string.Join(' ', mine)}"
+            );
+            Require.That(
+                HasSameOutcome(call, first),
+                $"P9: {call} replays {first} but reports a different outcome for its leases"
+            );
         }
     }
 
@@ -74,13 +104,18 @@ public static class IdempotencyChecker
     /// </summary>
     private static bool HasSameOutcome(Operation call, Operation first)
     {
-        if (call.Kind != first.Kind) return false;
-        if (call.Kind == OperationKind.Lease) return call.Grants.All(returned => first.Grants.Any(grant => grant.Fence == returned.Fence));
+        if (call.Kind != first.Kind)
+            return false;
+        if (call.Kind == OperationKind.Lease)
+            return call.Grants.All(returned => first.Grants.Any(grant => grant.Fence == returned.Fence));
         // For a call without a response, the log shows the status of its tokens but not the expiry times that the response would
         // have contained.
         bool comparesExpiry = call.Kind == OperationKind.Extend && !first.FoundInLog && !call.FoundInLog;
-        bool Same(Operation one, Operation other) => one.Status == other.Status && (!comparesExpiry || one.ExpiresAtMs == other.ExpiresAtMs);
-        return Same(call, first) && call.Rows.Count == first.Rows.Count && call.Rows.Zip(first.Rows).All(pair => Same(pair.First, pair.Second));
+        bool Same(Operation one, Operation other) =>
+            one.Status == other.Status && (!comparesExpiry || one.ExpiresAtMs == other.ExpiresAtMs);
+        return Same(call, first)
+            && call.Rows.Count == first.Rows.Count
+            && call.Rows.Zip(first.Rows).All(pair => Same(pair.First, pair.Second));
     }
 
     /// <summary>
@@ -90,9 +125,14 @@ public static class IdempotencyChecker
     private static bool HasKeyExpired(RunRecord record, ShardId shard, Operation first, Operation call)
     {
         // repeating such a call changes nothing, with or without a key
-        if (first.IsFinishing && record.HasFewKeys) return true;
+        if (first.IsFinishing && record.HasFewKeys)
+            return true;
         if (first.Kind == OperationKind.Lease)
-            return record.Truth is not { } log || first.Grants.All(grant => log.GrantsByJob[grant.Job.Key()].Any(one => one.Fence == grant.Fence && one.EndedBy is not null && one.EndIndex <= call.Index));
+            return record.Truth is not { } log
+                || first.Grants.All(grant =>
+                    log.GrantsByJob[grant.Job.Key()]
+                        .Any(one => one.Fence == grant.Fence && one.EndedBy is not null && one.EndIndex <= call.Index)
+                );
         return record.Truth is { } truth
             ? truth.StampOf(shard, call.Index) >= truth.StampOf(shard, first.Index) + record.IdempotencyWindowMs
             : call.ReturnedNs >= first.InvokedNs + (record.SlowestClock * record.IdempotencyWindowMs * 1e6);
@@ -104,12 +144,22 @@ public static class IdempotencyChecker
         foreach (Operation call in record.History.Ok(OperationKind.Enqueue))
         {
             // Repeating a call after its key has expired legitimately creates a second job with the same payload.
-            if (call.IdempotencyKey is not null) continue;
+            if (call.IdempotencyKey is not null)
+                continue;
             foreach (RequestedJob asked in call.Jobs)
             {
                 // Jobs without a payload cannot be identified by their payload.
-                if (!asked.Created || asked.Payload.Length == 0 || asked.Job is not { } job || creators.TryAdd(asked.Payload, (job.Key(), call))) continue;
-                Require.That(creators[asked.Payload].Job == job.Key(), $"P9: payload {asked.Payload} belongs to both job {job} of {call} and {creators[asked.Payload]}");
+                if (
+                    !asked.Created
+                    || asked.Payload.Length == 0
+                    || asked.Job is not { } job
+                    || creators.TryAdd(asked.Payload, (job.Key(), call))
+                )
+                    continue;
+                Require.That(
+                    creators[asked.Payload].Job == job.Key(),
+                    $"P9: payload {asked.Payload} belongs to both job {job} of {call} and {creators[asked.Payload]}"
+                );
             }
         }
 
@@ -117,9 +167,13 @@ public static class IdempotencyChecker
         {
             foreach ((JobId id, JobSnapshot job) in jobs)
             {
-                if (job.Origin is not null || !creators.TryGetValue(job.Payload, out (JobId Job, Operation Call) creator)) continue;
+                if (job.Origin is not null || !creators.TryGetValue(job.Payload, out (JobId Job, Operation Call) creator))
+                    continue;
                 bool asked = creator.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Asked.Replaced == true);
-                Require.That(asked, $"P9: {job.Payload} was enqueued once, by {creator.Call}, but also exists as job {id} on node {node}");
+                Require.That(
+                    asked,
+                    $"P9: {job.Payload} was enqueued once, by {creator.Call}, but also exists as job {id} on node {node}"
+                );
             }
         }
     }

@@ -9,8 +9,15 @@ namespace RaftQueue.Checkers;
 /// A job as returned by a read. Times are cluster time in Unix ms. <c>Attempts</c> holds the last ten attempts, oldest first.
 /// </summary>
 public sealed record JobSnapshot(
-    JobState State, JobReason Reason, long Version, string Payload, long Attempt, long RunAtMs, long? FinishedAtMs,
-    IReadOnlyList<SeenAttempt> Attempts)
+    JobState State,
+    JobReason Reason,
+    long Version,
+    string Payload,
+    long Attempt,
+    long RunAtMs,
+    long? FinishedAtMs,
+    IReadOnlyList<SeenAttempt> Attempts
+)
 {
     /// <summary>The dead job in another queue from which this job was created.</summary>
     public JobId? Origin { get; init; }
@@ -38,7 +45,15 @@ public sealed record JobSnapshot(
         JobShot shot = ViewText.Of(view);
         text = shot.ToString();
         return new JobSnapshot(
-            view.State, view.Reason, view.Version, shot.Payload ?? "", view.Attempt, view.RunAtMs, view.FinishedAtMs, seen)
+            view.State,
+            view.Reason,
+            view.Version,
+            shot.Payload ?? "",
+            view.Attempt,
+            view.RunAtMs,
+            view.FinishedAtMs,
+            seen
+        )
         {
             HasUniqueKey = !view.UniqueKey.IsEmpty,
             Origin = view.Origin.IsNone ? null : view.Origin.Id,

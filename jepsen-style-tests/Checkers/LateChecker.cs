@@ -36,7 +36,12 @@ public static class LateChecker
     /// that become due within the jump are not late.
     /// </param>
     public static void Check(
-        ShardId shard, IEnumerable<(LogIndex Index, long StampMs, long LateMs)> due, long healedMs, long leftDue, Func<LogIndex, long> steppedMs)
+        ShardId shard,
+        IEnumerable<(LogIndex Index, long StampMs, long LateMs)> due,
+        long healedMs,
+        long leftDue,
+        Func<LogIndex, long> steppedMs
+    )
     {
         ArgumentNullException.ThrowIfNull(steppedMs);
         long limitMs = MaxLatenessMs + (leftDue * RoundMs);
@@ -44,7 +49,9 @@ public static class LateChecker
         {
             Require.That(
                 lateMs <= limitMs || lateMs <= limitMs + steppedMs(index) || stampMs - lateMs < healedMs,
-                $"P11: a job of shard {shard} became ready {lateMs} ms late, {stampMs - lateMs - healedMs} ms after all faults had healed; the limit is {limitMs} ms");
+                $"P11: a job of shard {shard} became ready {lateMs} ms late, "
+                    + $"{stampMs - lateMs - healedMs} ms after all faults had healed; the limit is {limitMs} ms"
+            );
         }
     }
 }

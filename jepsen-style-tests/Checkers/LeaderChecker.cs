@@ -14,9 +14,11 @@ public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
     /// Records that a node is leader. <paramref name="stuckSinceMs"/> is the start of its oldest unfinished work, or null if it
     /// has none.
     /// </summary>
-    public void ObserveProgress(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) => Require.That(
-        stuckSinceMs is not { } since || nowMs - since <= maxStuckMs,
-        $"P11: node {leader} still leads shard {shard}, {nowMs - stuckSinceMs} ms after its disk or its apply loop stalled");
+    public void ObserveProgress(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) =>
+        Require.That(
+            stuckSinceMs is not { } since || nowMs - since <= maxStuckMs,
+            $"P11: node {leader} still leads shard {shard}, {nowMs - stuckSinceMs} ms after its disk or its apply loop stalled"
+        );
 
     /// <summary>
     /// Records whether a leader has due work that it could process. Fails if that has been true in every observation for too
@@ -38,7 +40,9 @@ public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
 
         Require.That(
             nowMs - late.SinceMs <= maxLateMs,
-            $"P11: node {leader} leads term {term} of shard {shard} but has not processed due work after {nowMs - late.SinceMs} ms");
+            $"P11: node {leader} leads term {term} of shard {shard} but has not processed due work after "
+                + $"{nowMs - late.SinceMs} ms"
+        );
     }
 
     /// <summary>Records that a node is not leader or was not scheduled to run.</summary>

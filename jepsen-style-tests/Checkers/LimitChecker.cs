@@ -9,7 +9,8 @@ public static class LimitChecker
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        foreach (ShardGroundTruth shard in record.Truth?.Shards ?? []) Check(shard.Permits);
+        foreach (ShardGroundTruth shard in record.Truth?.Shards ?? [])
+            Check(shard.Permits);
     }
 
     /// <summary>Checks the permits of one shard, in log order.</summary>
@@ -21,11 +22,15 @@ public static class LimitChecker
             foreach (LogPermit permit in limit)
             {
                 Require.That(
-                    !(permit.Leased > permit.Setting.Concurrency), $"P14: more jobs are leased than the limit allows: {permit}");
-                if (!permit.IsStart || permit.Setting.Rate is not { } rate) continue;
+                    !(permit.Leased > permit.Setting.Concurrency),
+                    $"P14: more jobs are leased than the limit allows: {permit}"
+                );
+                if (!permit.IsStart || permit.Setting.Rate is not { } rate)
+                    continue;
                 Require.That(
                     startsMs.Count < rate.Permits || permit.StampMs - startsMs[^(int)rate.Permits] > rate.PerMs,
-                    $"P14: more jobs started within one span than the limit allows: {permit}");
+                    $"P14: more jobs started within one span than the limit allows: {permit}"
+                );
                 startsMs.Add(permit.StampMs);
             }
         }

@@ -12,17 +12,19 @@ public static class ListingChecker
 {
     public static void Check(RunRecord record)
     {
-        var listings = record.History.Operations
-            .Where(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied })
+        var listings = record
+            .History.Operations.Where(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied })
             .GroupBy(call => call.FirstPage == 0 ? call.Id : call.FirstPage);
         Dictionary<JobId, long> seen = LastSeen(record);
         List<(Operation Call, long SeenNs)> created =
         [
-            .. record.History.Ok(OperationKind.Enqueue)
+            .. record
+                .History.Ok(OperationKind.Enqueue)
                 .Where(call => call.End == OperationEnd.Applied)
                 .Select(call => (call, call.Jobs.Max(asked => asked.Job is { } job ? seen.GetValueOrDefault(job.Key()) : 0))),
         ];
-        foreach (IGrouping<int, Operation> listing in listings) Check([.. listing.OrderBy(page => page.InvokedNs)], created);
+        foreach (IGrouping<int, Operation> listing in listings)
+            Check([.. listing.OrderBy(page => page.InvokedNs)], created);
     }
 
     /// <summary>Returns, for each job, the invocation time of the last call that found it.</summary>
@@ -32,11 +34,14 @@ public static class ListingChecker
         void See(JobId job, long atNs) => seen[job.Key()] = Math.Max(atNs, seen.GetValueOrDefault(job.Key()));
         foreach (Operation call in record.History.Operations)
         {
-            if (call is { Kind: OperationKind.Read, Found: not null, Stale: false, Job: { } read }) See(read, call.InvokedNs);
-            foreach (Grant grant in call.Grants) See(grant.Job, call.InvokedNs);
+            if (call is { Kind: OperationKind.Read, Found: not null, Stale: false, Job: { } read })
+                See(read, call.InvokedNs);
+            foreach (Grant grant in call.Grants)
+                See(grant.Job, call.InvokedNs);
         }
 
-        foreach (JobId job in record.FinalJobs.Values.SelectMany(jobs => jobs.Keys)) See(job, long.MaxValue);
+        foreach (JobId job in record.FinalJobs.Values.SelectMany(jobs => jobs.Keys))
+            See(job, long.MaxValue);
         return seen;
     }
 
@@ -45,7 +50,10 @@ public static class ListingChecker
         string? last = null;
         foreach (Operation page in pages)
         {
-            Require.That(page.Limit == 0 || page.Names.Count <= page.Limit, $"P6: {page} returned {page.Names.Count} queues, but the limit was {page.Limit}");
+            Require.That(
+                page.Limit == 0 || page.Names.Count <= page.Limit,
+                $"P6: {page} returned {page.Names.Count} queues, but the limit was {page.Limit}"
+            );
             foreach (string name in page.Names)
             {
                 bool rises = last is null || string.CompareOrdinal(name, last) > 0;
@@ -55,12 +63,16 @@ public static class ListingChecker
         }
 
         bool isComplete = pages[0].After is null && (pages[^1].Limit == 0 || pages[^1].Names.Count < pages[^1].Limit);
-        if (!isComplete || pages.Exists(page => page.Stale)) return;
+        if (!isComplete || pages.Exists(page => page.Stale))
+            return;
         HashSet<string> listed = [.. pages.SelectMany(page => page.Names)];
         foreach ((Operation call, long seenNs) in created)
         {
             bool isThere = call.Shard == pages[0].Shard && call.ReturnedNs < pages[0].InvokedNs && seenNs > pages[^1].ReturnedNs;
-            Require.That(!isThere || listed.Contains(call.Queue), $"P6: queue {call.Queue} is not listed by {pages[0]} although it has a job from {call}");
+            Require.That(
+                !isThere || listed.Contains(call.Queue),
+                $"P6: queue {call.Queue} is not listed by {pages[0]} although it has a job from {call}"
+            );
         }
     }
 }

@@ -12,13 +12,15 @@ public static class LivenessChecker
     {
         if (record.HealedNs is { } healed)
         {
-            long first = record.History.Operations
-                .Where(call => call.End == OperationEnd.Applied && call.InvokedNs >= healed)
+            long first = record
+                .History.Operations.Where(call => call.End == OperationEnd.Applied && call.InvokedNs >= healed)
                 .Select(call => call.ReturnedNs)
                 .DefaultIfEmpty(long.MaxValue)
                 .Min();
             Require.That(
-                first - healed <= record.RecoveryNs, $"P11: nothing was acknowledged within {record.RecoveryNs / 1_000_000} ms after the faults healed");
+                first - healed <= record.RecoveryNs,
+                $"P11: nothing was acknowledged within {record.RecoveryNs / 1_000_000} ms after the faults healed"
+            );
         }
 
         (int Node, IReadOnlyDictionary<JobId, JobSnapshot> Jobs)? one = null;
@@ -32,16 +34,25 @@ public static class LivenessChecker
     }
 
     private static void CheckSame(
-        int oneNode, IReadOnlyDictionary<JobId, JobSnapshot> one, int otherNode, IReadOnlyDictionary<JobId, JobSnapshot> other)
+        int oneNode,
+        IReadOnlyDictionary<JobId, JobSnapshot> one,
+        int otherNode,
+        IReadOnlyDictionary<JobId, JobSnapshot> other
+    )
     {
-        Require.That(one.Count == other.Count, $"P11: node {oneNode} has {one.Count} jobs, but node {otherNode} has {other.Count}");
+        Require.That(
+            one.Count == other.Count,
+            $"P11: node {oneNode} has {one.Count} jobs, but node {otherNode} has {other.Count}"
+        );
         foreach ((JobId id, JobSnapshot job) in one)
         {
             bool has = other.TryGetValue(id, out JobSnapshot? theirs);
             Require.That(has, $"P11: node {otherNode} does not have job {id} of node {oneNode}");
             Require.That(
                 job.Version == theirs!.Version && job.State == theirs.State,
-                $"P11: job {id} is {job.State} in version {job.Version} on node {oneNode}, but {theirs.State} in version {theirs.Version} on node {otherNode}");
+                $"P11: job {id} is {job.State} in version {job.Version} on node {oneNode}, "
+                    + $"but {theirs.State} in version {theirs.Version} on node {otherNode}"
+            );
         }
     }
 }

@@ -16,7 +16,8 @@ public sealed class LogDurabilityChecker
     /// </summary>
     public void OnStored(ShardId shard, Incarnation incarnation, long index)
     {
-        if (index > _stored.GetValueOrDefault((shard, incarnation))) _stored[(shard, incarnation)] = index;
+        if (index > _stored.GetValueOrDefault((shard, incarnation)))
+            _stored[(shard, incarnation)] = index;
     }
 
     /// <summary>Checks a node that starts with a log ending at <paramref name="lastIndex"/>.</summary>
@@ -25,6 +26,8 @@ public sealed class LogDurabilityChecker
         long stored = _stored.GetValueOrDefault((shard, incarnation));
         Require.That(
             !mayVote || lastIndex >= stored,
-            $"P10: node {node} starts with shard {shard} up to {lastIndex}, had stored it up to {stored}, and is still allowed to vote");
+            $"P10: node {node} starts with shard {shard} up to {lastIndex}, had stored it up to {stored}, "
+                + $"and is still allowed to vote"
+        );
     }
 }

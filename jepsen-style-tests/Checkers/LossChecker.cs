@@ -13,47 +13,63 @@ public static class LossChecker
 {
     public static void Check(RunRecord record)
     {
-        ILookup<string, Operation> byPayload = record.History.Operations
-            .SelectMany(operation => operation.Jobs.Select(job => (job.Payload, operation))
-                .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
-                // moved jobs no longer belong to a schedule
-                .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
-                .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation))))
+        ILookup<string, Operation> byPayload = record
+            .History.Operations.SelectMany(operation =>
+                operation
+                    .Jobs.Select(job => (job.Payload, operation))
+                    .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
+                    // moved jobs no longer belong to a schedule
+                    .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
+                    .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation)))
+            )
             .ToLookup(pair => pair.Item1, pair => pair.operation, StringComparer.Ordinal);
-        foreach ((Operation call, Grant grant) in record.History.Grants) CheckRequested(byPayload, grant.Payload, $"{call} was granted {grant}");
+        foreach ((Operation call, Grant grant) in record.History.Grants)
+            CheckRequested(byPayload, grant.Payload, $"{call} was granted {grant}");
         foreach (Operation read in record.History.Ok(OperationKind.Read))
         {
-            if (read.Found is { Payload.Length: > 0 } found) CheckRequested(byPayload, found.Payload, $"{read} saw {found.Payload}");
+            if (read.Found is { Payload.Length: > 0 } found)
+                CheckRequested(byPayload, found.Payload, $"{read} saw {found.Payload}");
         }
 
-        foreach ((int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs) in record.FinalJobs) CheckNode(record, byPayload, node, jobs);
+        foreach ((int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs) in record.FinalJobs)
+            CheckNode(record, byPayload, node, jobs);
         record.Truth?.RequireSame("P1");
     }
 
     private static void CheckNode(
-        RunRecord record, ILookup<string, Operation> byPayload, int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs)
+        RunRecord record,
+        ILookup<string, Operation> byPayload,
+        int node,
+        IReadOnlyDictionary<JobId, JobSnapshot> jobs
+    )
     {
         foreach (Operation enqueue in record.History.Ok(OperationKind.Enqueue))
         {
             foreach (RequestedJob asked in enqueue.Jobs)
             {
-                if (!asked.Created || asked.Job is not { } id) continue;
+                if (!asked.Created || asked.Job is not { } id)
+                    continue;
                 if (!jobs.TryGetValue(id.Key(), out JobSnapshot? job))
                 {
                     // No client could have read a job whose id appears only in the log. P10 checks that the states match the log.
-                    if (enqueue.FoundInLog) continue;
+                    if (enqueue.FoundInLog)
+                        continue;
                     Require.That(MayHaveBeenRemoved(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
                     continue;
                 }
 
-                bool changed = job.Payload.Length > 0 && job.Payload != asked.Payload && !MayBeChanged(record, byPayload, enqueue, id, job.Payload);
+                bool changed =
+                    job.Payload.Length > 0
+                    && job.Payload != asked.Payload
+                    && !MayBeChanged(record, byPayload, enqueue, id, job.Payload);
                 Require.That(!changed, $"P1: on node {node}, job {id} of {enqueue} has the wrong payload {job.Payload}");
             }
         }
 
         foreach ((JobId id, JobSnapshot job) in jobs)
         {
-            if (job.Payload.Length > 0) CheckRequested(byPayload, job.Payload, $"node {node} has job {id}");
+            if (job.Payload.Length > 0)
+                CheckRequested(byPayload, job.Payload, $"node {node} has job {id}");
             OperationKind? needs = job.State switch
             {
                 JobState.Succeeded => OperationKind.Ack,
@@ -61,8 +77,16 @@ public static class LossChecker
                 JobState.Cancelled when job.MovedTo is null && job.Reason != JobReason.Dependency => OperationKind.Cancel,
                 _ => null,
             };
-            bool wanted = needs is null || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))
-                || (needs == OperationKind.Cancel && (record.BulkChangesAffecting(BulkAction.Cancel, id).Any() || record.BulkChangesAffecting(BulkAction.Move, id).Any()));
+            bool wanted =
+                needs is null
+                || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))
+                || (
+                    needs == OperationKind.Cancel
+                    && (
+                        record.BulkChangesAffecting(BulkAction.Cancel, id).Any()
+                        || record.BulkChangesAffecting(BulkAction.Move, id).Any()
+                    )
+                );
             Require.That(wanted, $"P1: job {id} is {job.State} on node {node} although no client requested it");
         }
     }
@@ -74,7 +98,8 @@ public static class LossChecker
         foreach (Operation call in byPayload[payload])
         {
             asked = true;
-            if (call.IsOk || call.IsOpen) return;
+            if (call.IsOk || call.IsOpen)
+                return;
         }
 
         Require.That(!asked, $"P1: {seen}, although the request was rejected: {byPayload[payload].FirstOrDefault()}");
@@ -88,19 +113,43 @@ public static class LossChecker
     /// </summary>
     private static bool MayHaveBeenRemoved(RunRecord record, JobId id, RequestedJob asked)
     {
-        if (record.Truth is { } truth) return truth.Shards[id.Shard.Value].Find(id) is null;
-        if (asked.ExpireAfterMs is not null) return true;
-        if (record.QueueOperationsAffecting(OperationKind.Purge, id).Any() || record.QueueOperationsAffecting(OperationKind.DeleteQueue, id).Any()) return true;
-        if (record.BulkChangesAffecting(BulkAction.Cancel, id).Any() || record.BulkChangesAffecting(BulkAction.Move, id).Any()) return true;
-        return record.CallsByJob[id.Key()].Any(call => (call.IsOk || call.IsOpen)
-            && (call.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel || call.Found is { IsFinished: true }));
+        if (record.Truth is { } truth)
+            return truth.Shards[id.Shard.Value].Find(id) is null;
+        if (asked.ExpireAfterMs is not null)
+            return true;
+        if (
+            record.QueueOperationsAffecting(OperationKind.Purge, id).Any()
+            || record.QueueOperationsAffecting(OperationKind.DeleteQueue, id).Any()
+        )
+            return true;
+        if (record.BulkChangesAffecting(BulkAction.Cancel, id).Any() || record.BulkChangesAffecting(BulkAction.Move, id).Any())
+            return true;
+        return record
+            .CallsByJob[id.Key()]
+            .Any(call =>
+                (call.IsOk || call.IsOpen)
+                && (
+                    call.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel
+                    || call.Found is { IsFinished: true }
+                )
+            );
     }
 
     private static bool MayBeChanged(
-        RunRecord record, ILookup<string, Operation> byPayload, Operation enqueue, JobId id, string payload) =>
-        byPayload[payload].Any(call => (call.IsOk || call.IsOpen) && call.Kind switch
-        {
-            OperationKind.Enqueue => call.Queue == enqueue.Queue,
-            _ => call.Job?.Key() == id.Key() || call.FollowUps.Any(followUp => followUp.Queue == enqueue.Queue && followUp.PayloadText == payload),
-        });
+        RunRecord record,
+        ILookup<string, Operation> byPayload,
+        Operation enqueue,
+        JobId id,
+        string payload
+    ) =>
+        byPayload[payload]
+            .Any(call =>
+                (call.IsOk || call.IsOpen)
+                && call.Kind switch
+                {
+                    OperationKind.Enqueue => call.Queue == enqueue.Queue,
+                    _ => call.Job?.Key() == id.Key()
+                        || call.FollowUps.Any(followUp => followUp.Queue == enqueue.Queue && followUp.PayloadText == payload),
+                }
+            );
 }

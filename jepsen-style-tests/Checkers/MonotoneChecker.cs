@@ -6,14 +6,16 @@ namespace RaftQueue.Checkers;
 /// P8: a client never sees a job's version decrease, and along the log a job makes only valid transitions. O(n log n).
 /// </summary>
 /// <remarks>
-/// Equal versions have equal states. A finished job keeps its state unless it is retried (<see cref="RunRecord.MayHaveBeenRevived"/>)
-/// or its last lease expired and a late ack completes it.
+/// Equal versions have equal states. A finished job keeps its state unless it is retried
+/// (<see cref="RunRecord.MayHaveBeenRevived"/>) or its last lease expired and a late ack completes it.
 /// </remarks>
 public static class MonotoneChecker
 {
     public static void Check(RunRecord record)
     {
-        var reads = record.History.Operations.Where(call => call is { Kind: OperationKind.Read, End: OperationEnd.Applied, Found: not null });
+        var reads = record.History.Operations.Where(call =>
+            call is { Kind: OperationKind.Read, End: OperationEnd.Applied, Found: not null }
+        );
         foreach (IGrouping<JobId, Operation> job in reads.GroupBy(read => read.Job!.Value.Key()))
         {
             CheckLog(record, job.OrderBy(read => read.Index.Value));
@@ -29,7 +31,9 @@ public static class MonotoneChecker
         {
             Require.That(
                 before is null || read.Found!.Version >= before.Found!.Version || read.InvokedNs < before.ReturnedNs,
-                $"P8: {read} shows version {read.Found!.Version}, but the same client saw version {before?.Found!.Version} in {before}");
+                $"P8: {read} shows version {read.Found!.Version}, "
+                    + $"but the same client saw version {before?.Found!.Version} in {before}"
+            );
             before = read;
         }
     }
@@ -41,21 +45,37 @@ public static class MonotoneChecker
         {
             if (before is { Found: { } was } && read.Found is { } now)
             {
-                Require.That(now.Version >= was.Version, $"P8: {read} shows version {now.Version}, but {before} at an earlier index shows version {was.Version}");
                 Require.That(
-                    now.Version != was.Version || now.State == was.State, $"P8: version {now.Version} is {was.State} in {before} and {now.State} in {read}");
+                    now.Version >= was.Version,
+                    $"P8: {read} shows version {now.Version}, but {before} at an earlier index shows version {was.Version}"
+                );
+                Require.That(
+                    now.Version != was.Version || now.State == was.State,
+                    $"P8: version {now.Version} is {was.State} in {before} and {now.State} in {read}"
+                );
                 bool stays = was.IsFinished && !record.MayHaveBeenRevived(read.Job!.Value, was.State, before.Index, read.Index);
-                bool isLate = stays && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
-                    && now.State == JobState.Succeeded && MayBeAcked(record, before, read);
+                bool isLate =
+                    stays
+                    && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
+                    && now.State == JobState.Succeeded
+                    && MayBeAcked(record, before, read);
                 // to a dead letter queue in another shard
                 bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null };
-                Require.That(!stays || now.State == was.State || isLate || isMoved, $"P8: {was.State} in {before} became {now.State} in {read}");
+                Require.That(
+                    !stays || now.State == was.State || isLate || isMoved,
+                    $"P8: {was.State} in {before} became {now.State} in {read}"
+                );
             }
 
             before = read;
         }
     }
 
-    private static bool MayBeAcked(RunRecord record, Operation after, Operation through) => record.CallsByJob[through.Job!.Value.Key()].Any(call =>
-        call.Kind == OperationKind.Ack && (call.IsOpen || (call.TokenAccepted && call.Index >= after.Index && call.Index <= through.Index)));
+    private static bool MayBeAcked(RunRecord record, Operation after, Operation through) =>
+        record
+            .CallsByJob[through.Job!.Value.Key()]
+            .Any(call =>
+                call.Kind == OperationKind.Ack
+                && (call.IsOpen || (call.TokenAccepted && call.Index >= after.Index && call.Index <= through.Index))
+            );
 }

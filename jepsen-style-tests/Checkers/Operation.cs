@@ -169,19 +169,21 @@ public sealed class Operation
     /// </summary>
     public string Type
     {
-        get => End switch
-        {
-            OperationEnd.Info => "info",
-            OperationEnd.Applied when Code is ResultCode.Ok or ResultCode.Empty => "ok",
-            _ => "fail",
-        };
-        set => End = value switch
-        {
-            "info" => OperationEnd.Info,
-            "ok" => OperationEnd.Applied,
-            "fail" => OperationEnd.NotApplied,
-            _ => throw new JsonException($"unknown operation type: {value}"),
-        };
+        get =>
+            End switch
+            {
+                OperationEnd.Info => "info",
+                OperationEnd.Applied when Code is ResultCode.Ok or ResultCode.Empty => "ok",
+                _ => "fail",
+            };
+        set =>
+            End = value switch
+            {
+                "info" => OperationEnd.Info,
+                "ok" => OperationEnd.Applied,
+                "fail" => OperationEnd.NotApplied,
+                _ => throw new JsonException($"unknown operation type: {value}"),
+            };
     }
 
     public ResultCode Code { get; set; }
@@ -238,8 +240,13 @@ public sealed class Operation
 
     /// <summary>Whether this kind of call presents a lease token.</summary>
     [JsonIgnore]
-    public bool IsOnLease => Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Extend
-        or OperationKind.Release or OperationKind.Reschedule;
+    public bool IsOnLease =>
+        Kind
+            is OperationKind.Ack
+                or OperationKind.Nack
+                or OperationKind.Extend
+                or OperationKind.Release
+                or OperationKind.Reschedule;
 
     /// <summary>Whether the call finishes, extends or returns leased work, or cancels a job.</summary>
     [JsonIgnore]
@@ -257,43 +264,46 @@ public sealed class Operation
     public bool TokenAccepted => IsOnLease && IsOk && Status == TokenStatus.Ok;
 
     /// <summary>Returns a copy of the request without its response, to be repeated by any client through any node.</summary>
-    public Operation Repeat(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) => new()
-    {
-        Id = id,
-        Client = client,
-        Node = node,
-        Kind = Kind,
-        Shard = shard,
-        InvokedNs = invokedNs,
-        Queue = Queue,
-        Queues = Queues,
-        IdempotencyKey = IdempotencyKey,
-        KeyBody = KeyBody,
-        Jobs = [.. Jobs.Select(job => job.CopyRequest())],
-        Job = Job,
-        Rows = rows ?? [],
-        Fence = Fence,
-        DelayMs = DelayMs,
-        RunAtMs = RunAtMs,
-        IsList = IsList,
-        ExpireAfterMs = ExpireAfterMs,
-        GroupConcurrency = GroupConcurrency,
-        Dead = Dead,
-        IsTimed = IsTimed,
-        NewPayload = NewPayload,
-        FollowUps = FollowUps,
-        PullAheadMs = PullAheadMs,
-        WaitMs = WaitMs,
-        IfVersion = IfVersion,
-        Action = Action,
-        Filter = Filter,
-        Schedule = Schedule,
-        EveryMs = EveryMs,
-        Worker = Worker,
-        SpansShards = SpansShards,
-    };
+    public Operation Repeat(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) =>
+        new()
+        {
+            Id = id,
+            Client = client,
+            Node = node,
+            Kind = Kind,
+            Shard = shard,
+            InvokedNs = invokedNs,
+            Queue = Queue,
+            Queues = Queues,
+            IdempotencyKey = IdempotencyKey,
+            KeyBody = KeyBody,
+            Jobs = [.. Jobs.Select(job => job.CopyRequest())],
+            Job = Job,
+            Rows = rows ?? [],
+            Fence = Fence,
+            DelayMs = DelayMs,
+            RunAtMs = RunAtMs,
+            IsList = IsList,
+            ExpireAfterMs = ExpireAfterMs,
+            GroupConcurrency = GroupConcurrency,
+            Dead = Dead,
+            IsTimed = IsTimed,
+            NewPayload = NewPayload,
+            FollowUps = FollowUps,
+            PullAheadMs = PullAheadMs,
+            WaitMs = WaitMs,
+            IfVersion = IfVersion,
+            Action = Action,
+            Filter = Filter,
+            Schedule = Schedule,
+            EveryMs = EveryMs,
+            Worker = Worker,
+            SpansShards = SpansShards,
+        };
 
     public override string ToString() =>
-        $"#{Id} client {Client} node {Node} {Kind} {Queue} {string.Join(' ', Jobs.Select(job => job.Payload[..Math.Min(24, job.Payload.Length)]).Take(3))} "
-        + $"{(Filter is null ? "" : $"{Action} of {Filter} ")}job {Job} fence {Fence}: {End} {Code} {Status} at {Index}{(FoundInLog ? " (from the log)" : "")}";
+        $"#{Id} client {Client} node {Node} {Kind} {Queue} "
+        + $"{string.Join(' ', Jobs.Select(job => job.Payload[..Math.Min(24, job.Payload.Length)]).Take(3))} "
+        + $"{(Filter is null ? "" : $"{Action} of {Filter} ")}job {Job} fence {Fence}: "
+        + $"{End} {Code} {Status} at {Index}{(FoundInLog ? " (from the log)" : "")}";
 }

@@ -31,7 +31,8 @@ internal sealed class PermitRecorder
             Add($"queue {job.Queue.Name}", new Limit(concurrency, null), other => other.Queue == job.Queue);
         foreach (string name in LimitsOf(job))
         {
-            if (_model.Limits.For(name) is { } setting) Add(name, setting, other => LimitsOf(other).Contains(name));
+            if (_model.Limits.For(name) is { } setting)
+                Add(name, setting, other => LimitsOf(other).Contains(name));
         }
 
         void Add(string name, Limit setting, Func<ModelJob, bool> applies) =>

@@ -28,15 +28,20 @@ public sealed class QuorumChecker
     {
         Require.That(
             durable is not { } held || index <= held,
-            $"P10: node {voter} acknowledges shard {shard} up to {index} in term {term}, but its log is durable only up to {durable}");
+            $"P10: node {voter} acknowledges shard {shard} up to {index} in term {term}, "
+                + $"but its log is durable only up to {durable}"
+        );
         (ShardId, long, NodeId, Incarnation) key = (shard, term, voter, incarnation);
-        if (index > _acknowledged.GetValueOrDefault(key)) _acknowledged[key] = index;
+        if (index > _acknowledged.GetValueOrDefault(key))
+            _acknowledged[key] = index;
     }
 
     /// <summary>Checks that a new leader has a majority of the votes, including its own.</summary>
-    public void OnElected(ShardId shard, long term, NodeId leader, JointQuorum members) => Require.That(
-        members.HasQuorum((id, incarnation) => id == leader || _votes.Contains((shard, term, leader, id, incarnation))),
-        $"P10: node {leader} leads term {term} of shard {shard} without the votes of a majority");
+    public void OnElected(ShardId shard, long term, NodeId leader, JointQuorum members) =>
+        Require.That(
+            members.HasQuorum((id, incarnation) => id == leader || _votes.Contains((shard, term, leader, id, incarnation))),
+            $"P10: node {leader} leads term {term} of shard {shard} without the votes of a majority"
+        );
 
     /// <summary>Checks that a leader has a quorum when it advances its commit index.</summary>
     /// <remarks>
@@ -50,31 +55,52 @@ public sealed class QuorumChecker
     /// In log order, the membership in effect at <paramref name="from"/> or at the start of the term, and all later ones.
     /// </param>
     public void OnCommit(
-        ShardId shard, long term, NodeId leader, long ownDurable, long from, long to, IReadOnlyList<(long Index, JointQuorum Halves)> memberships)
+        ShardId shard,
+        long term,
+        NodeId leader,
+        long ownDurable,
+        long from,
+        long to,
+        IReadOnlyList<(long Index, JointQuorum Halves)> memberships
+    )
     {
-        string Violation() => $"P10: node {leader} leads term {term} of shard {shard} and treats {to} as committed without a majority";
+        string Violation() =>
+            $"P10: node {leader} leads term {term} of shard {shard} and treats {to} as committed without a majority";
         bool agreed = false;
         for (int at = 0; at < memberships.Count; at++)
         {
             (long index, JointQuorum halves) = memberships[at];
             bool isCommitted = index > from && index <= to;
             Require.That(
-                !isCommitted || MayCommit(shard, term, leader, ownDurable, index, halves), $"{Violation()} by the membership at {index}, {halves}");
+                !isCommitted || MayCommit(shard, term, leader, ownDurable, index, halves),
+                $"{Violation()} by the membership at {index}, {halves}"
+            );
             bool isReplaced = at + 1 < memberships.Count && memberships[at + 1].Index <= to;
             agreed |= !isReplaced && MayCommit(shard, term, leader, ownDurable, to, halves);
         }
 
-        Require.That(agreed, $"{Violation()} by {string.Join(" or ", memberships.Select(each => $"the membership at {each.Index}, {each.Halves}"))}");
+        Require.That(
+            agreed,
+            $"{Violation()} by "
+                + $"{string.Join(" or ", memberships.Select(each => $"the membership at {each.Index}, {each.Halves}"))}"
+        );
     }
 
     /// <summary>
     /// Returns whether a leader whose own log is durable through <paramref name="ownDurable"/> may commit through
     /// <paramref name="index"/>.
     /// </summary>
-    public bool MayCommit(ShardId shard, long term, NodeId leader, long ownDurable, long index, JointQuorum members) => members.HasQuorum(
-        (id, incarnation) => (id == leader ? ownDurable : _acknowledged.GetValueOrDefault((shard, term, id, incarnation))) >= index);
+    public bool MayCommit(ShardId shard, long term, NodeId leader, long ownDurable, long index, JointQuorum members) =>
+        members.HasQuorum(
+            (id, incarnation) =>
+                (id == leader ? ownDurable : _acknowledged.GetValueOrDefault((shard, term, id, incarnation))) >= index
+        );
 
     /// <summary>Checks that a leader commits by counting replicas only for an entry of its own term.</summary>
-    public static void OnCountReplicas(ShardId shard, long term, NodeId leader, long index, long entryTerm) => Require.That(
-        entryTerm == term, $"P10: node {leader} leads term {term} of shard {shard} but counts the replicas of entry {index} from term {entryTerm}");
+    public static void OnCountReplicas(ShardId shard, long term, NodeId leader, long index, long entryTerm) =>
+        Require.That(
+            entryTerm == term,
+            $"P10: node {leader} leads term {term} of shard {shard} but counts the replicas of entry {index} "
+                + $"from term {entryTerm}"
+        );
 }

@@ -19,8 +19,12 @@ public sealed class RaftChecker
 
     public void OnElected(ShardId shard, long term, NodeId node)
     {
-        if (_leaders.TryAdd((shard, term), node)) return;
-        Require.That(_leaders[(shard, term)] == node, $"P10: nodes {_leaders[(shard, term)]} and {node} both lead term {term} of shard {shard}");
+        if (_leaders.TryAdd((shard, term), node))
+            return;
+        Require.That(
+            _leaders[(shard, term)] == node,
+            $"P10: nodes {_leaders[(shard, term)]} and {node} both lead term {term} of shard {shard}"
+        );
     }
 
     /// <summary>Records a node's hard state (its term and its vote in that term), as seen on its disk or in a message.</summary>
@@ -30,7 +34,8 @@ public sealed class RaftChecker
         Require.That(term >= before.Term, $"P10: node {node} went from term {before.Term} back to {term} of shard {shard}");
         bool changed = term == before.Term && !before.Vote.IsNone && !vote.IsNone && vote != before.Vote;
         Require.That(!changed, $"P10: node {node} voted for both {before.Vote} and {vote} in term {term} of shard {shard}");
-        if (term == before.Term && vote.IsNone) vote = before.Vote;
+        if (term == before.Term && vote.IsNone)
+            vote = before.Vote;
         _hardStates[(shard, incarnation)] = (term, vote);
     }
 
@@ -40,16 +45,27 @@ public sealed class RaftChecker
     /// </summary>
     public void OnLogEntry(ShardId shard, NodeId node, long term, long index, ulong checksum, ulong checksumBefore)
     {
-        if (_entries.TryAdd((shard, term, index), (checksum, checksumBefore))) return;
+        if (_entries.TryAdd((shard, term, index), (checksum, checksumBefore)))
+            return;
         (ulong Checksum, ulong Before) known = _entries[(shard, term, index)];
-        Require.That(known.Checksum == checksum, $"P10: node {node} has a different entry {index} in term {term} of shard {shard}");
-        Require.That(known.Before == checksumBefore, $"P10: node {node} has a different entry before index {index} in term {term} of shard {shard}");
+        Require.That(
+            known.Checksum == checksum,
+            $"P10: node {node} has a different entry {index} in term {term} of shard {shard}"
+        );
+        Require.That(
+            known.Before == checksumBefore,
+            $"P10: node {node} has a different entry before index {index} in term {term} of shard {shard}"
+        );
     }
 
     public void OnCommitted(ShardId shard, NodeId node, long index, ulong checksum)
     {
-        if (_committed.TryAdd((shard, index), checksum)) return;
-        Require.That(_committed[(shard, index)] == checksum, $"P10: node {node} committed a different entry {index} in shard {shard}");
+        if (_committed.TryAdd((shard, index), checksum))
+            return;
+        Require.That(
+            _committed[(shard, index)] == checksum,
+            $"P10: node {node} committed a different entry {index} in shard {shard}"
+        );
     }
 
     /// <summary>Returns the state hash at an index, or null if no node was observed at that index.</summary>
@@ -57,8 +73,12 @@ public sealed class RaftChecker
 
     public void OnApplied(ShardId shard, NodeId node, long index, ulong stateHash)
     {
-        if (_states.TryAdd((shard, index), stateHash)) return;
-        Require.That(_states[(shard, index)] == stateHash, $"P10: node {node} has a different state hash at index {index} of shard {shard}");
+        if (_states.TryAdd((shard, index), stateHash))
+            return;
+        Require.That(
+            _states[(shard, index)] == stateHash,
+            $"P10: node {node} has a different state hash at index {index} of shard {shard}"
+        );
     }
 
     /// <summary>
@@ -67,10 +87,14 @@ public sealed class RaftChecker
     /// <returns>True if the hash was compared with one reported by a different source.</returns>
     public bool OnPagesHash(ShardId shard, NodeId node, long index, ulong hash)
     {
-        if (_pages.TryAdd((shard, index), (hash, node))) return false;
+        if (_pages.TryAdd((shard, index), (hash, node)))
+            return false;
         (ulong known, NodeId first) = _pages[(shard, index)];
         Require.That(
-            known == hash, $"P10: {(node.IsNone ? "the replayed log" : $"node {node}")} has different pages at index {index} of shard {shard} than node {first}");
+            known == hash,
+            $"P10: {(node.IsNone ? "the replayed log" : $"node {node}")} has different pages at index {index} of shard "
+                + $"{shard} than node {first}"
+        );
         return first != node;
     }
 }

@@ -13,16 +13,26 @@ public static class RateChecker
     {
         ArgumentNullException.ThrowIfNull(record);
         int limited = 0;
-        foreach (IGrouping<(ShardId, int), LogGrant> queue in (record.Truth?.Shards ?? []).SelectMany(shard => shard.Grants).GroupBy(grant => (grant.Job.Shard, grant.Queue)))
+        foreach (
+            IGrouping<(ShardId, int), LogGrant> queue in (record.Truth?.Shards ?? [])
+                .SelectMany(shard => shard.Grants)
+                .GroupBy(grant => (grant.Job.Shard, grant.Queue))
+        )
         {
             LogGrant[] grants = [.. queue];
             for (int i = 0; i < grants.Length; i++)
             {
-                if (grants[i].Rate is not { } rate) continue;
+                if (grants[i].Rate is not { } rate)
+                    continue;
                 limited++;
-                if (i < rate.Permits) continue;
+                if (i < rate.Permits)
+                    continue;
                 long tookMs = grants[i].StampMs - grants[i - rate.Permits].StampMs;
-                Require.That(tookMs > rate.PerMs, $"P14: {rate.Permits + 1} jobs of a queue started within {tookMs} ms, but the limit is {rate.Permits} per {rate.PerMs} ms; the last is {grants[i]}");
+                Require.That(
+                    tookMs > rate.PerMs,
+                    $"P14: {rate.Permits + 1} jobs of a queue started within {tookMs} ms, "
+                        + $"but the limit is {rate.Permits} per {rate.PerMs} ms; the last is {grants[i]}"
+                );
             }
         }
 

@@ -10,9 +10,11 @@ public static class ReadChecker
 {
     public static void Check(RunRecord record)
     {
-        foreach (IGrouping<ShardId, Operation> shard in record.History.Operations
-            .Where(operation => operation is { End: OperationEnd.Applied, Stale: false, Replayed: false })
-            .GroupBy(operation => operation.Shard))
+        foreach (
+            IGrouping<ShardId, Operation> shard in record
+                .History.Operations.Where(operation => operation is { End: OperationEnd.Applied, Stale: false, Replayed: false })
+                .GroupBy(operation => operation.Shard)
+        )
         {
             CheckRealTime([.. shard]);
         }
@@ -43,8 +45,12 @@ public static class ReadChecker
             }
 
             (LogIndex floor, Operation? before) = floors[operation];
-            Require.That(operation.Index >= floor, $"P6: {operation} has a lower index than a call that had returned before it started: {before}");
-            if (operation.Index <= highest) continue;
+            Require.That(
+                operation.Index >= floor,
+                $"P6: {operation} has a lower index than a call that had returned before it started: {before}"
+            );
+            if (operation.Index <= highest)
+                continue;
             highest = operation.Index;
             holder = operation;
         }

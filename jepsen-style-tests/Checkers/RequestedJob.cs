@@ -8,8 +8,8 @@ namespace RaftQueue.Checkers;
 public sealed class RequestedJob
 {
     /// <summary>
-    /// Gets the payload as formatted by <see cref="Model.ViewText.PayloadText"/>. It is unique within a run, except that it is empty
-    /// for requests without a payload.
+    /// Gets the payload as formatted by <see cref="Model.ViewText.PayloadText"/>. It is unique within a run, except that it is
+    /// empty for requests without a payload.
     /// </summary>
     public string Payload { get; init; } = "";
 
@@ -46,22 +46,23 @@ public sealed class RequestedJob
     public bool IsDead { get; init; }
 
     /// <summary>Returns a copy of the request, without the fields from the response.</summary>
-    public RequestedJob CopyRequest() => new()
-    {
-        Payload = Payload,
-        UniqueKey = UniqueKey,
-        Until = Until,
-        WindowMs = WindowMs,
-        OnConflict = OnConflict,
-        DelayMs = DelayMs,
-        RunAtMs = RunAtMs,
-        ExpireAfterMs = ExpireAfterMs,
-        Retry = Retry,
-        Group = Group,
-        DependsOn = DependsOn,
-        RunsAfterFailure = RunsAfterFailure,
-        IsDead = IsDead,
-    };
+    public RequestedJob CopyRequest() =>
+        new()
+        {
+            Payload = Payload,
+            UniqueKey = UniqueKey,
+            Until = Until,
+            WindowMs = WindowMs,
+            OnConflict = OnConflict,
+            DelayMs = DelayMs,
+            RunAtMs = RunAtMs,
+            ExpireAfterMs = ExpireAfterMs,
+            Retry = Retry,
+            Group = Group,
+            DependsOn = DependsOn,
+            RunsAfterFailure = RunsAfterFailure,
+            IsDead = IsDead,
+        };
 
     /// <summary>Gets or sets the job id in the response: the new job, or the holder of the unique key.</summary>
     public JobId? Job { get; set; }

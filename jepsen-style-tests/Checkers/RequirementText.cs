@@ -14,7 +14,13 @@ public ref struct RequirementText
     public RequirementText(int literalLength, int formattedCount, bool holds, out bool shouldFormat)
     {
         _shouldFormat = shouldFormat = !holds;
-        _text = shouldFormat ? new DefaultInterpolatedStringHandler(literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture) : default;
+        _text = shouldFormat
+            ? new DefaultInterpolatedStringHandler(
+                literalLength,
+                formattedCount,
+                System.Globalization.CultureInfo.InvariantCulture
+            )
+            : default;
     }
 
     public void AppendLiteral(string value) => _text.AppendLiteral(value);

@@ -13,9 +13,15 @@ public static class RestoreChecker
         ArgumentNullException.ThrowIfNull(restore);
         CheckEffects(restore);
         foreach ((string job, bool hasUnmetDependency) in restore.Blocked)
-            Require.That(hasUnmetDependency, $"P17: {restore.Name}: job {job} is blocked forever although it has no unmet dependency");
+            Require.That(
+                hasUnmetDependency,
+                $"P17: {restore.Name}: job {job} is blocked forever although it has no unmet dependency"
+            );
         foreach ((string limit, long running) in restore.Permits)
-            Require.That(running == 0, $"P17: {restore.Name}: limit {limit} counts {running} permits as in use although no job is leased");
+            Require.That(
+                running == 0,
+                $"P17: {restore.Name}: limit {limit} counts {running} permits as in use although no job is leased"
+            );
     }
 
     private static void CheckEffects(RestoreRecord restore)
@@ -23,7 +29,10 @@ public static class RestoreChecker
         ILookup<bool, ShardExchange> before = restore.BeforeBackup.ToLookup(exchange => exchange.Type == CommandType.Delivered);
         // The log also shows repeats that the receiver recognized. P13 checks that they had no effect in the original cluster.
         ShardExchange[] effects =
-            [.. before[false].Distinct(), .. restore.Pending.Where(each => each.TookEffect).Select(each => each.Message)];
+        [
+            .. before[false].Distinct(),
+            .. restore.Pending.Where(each => each.TookEffect).Select(each => each.Message),
+        ];
         ShardExchange[] causes = [.. before[true], .. restore.Pending.Select(each => each.Message)];
         var effectsOf = effects.ToLookup(effect => (effect.Sender, effect.Number));
         var causesOf = causes.ToLookup(cause => (cause.Sender, cause.Number));
@@ -31,8 +40,12 @@ public static class RestoreChecker
         {
             int sent = causesOf[(exchange.Sender, exchange.Number)].Count();
             int happened = effectsOf[(exchange.Sender, exchange.Number)].Count();
-            if (sent == happened) continue;
-            string fault = happened < sent ? "is lost" : sent == 0 ? "has no cause in the backup" : "is duplicated";
+            if (sent == happened)
+                continue;
+            string fault =
+                happened < sent ? "is lost"
+                : sent == 0 ? "has no cause in the backup"
+                : "is duplicated";
             Require.That(false, $"P17: {restore.Name}: {exchange} {fault} (sent {sent}, took effect {happened})");
         }
     }

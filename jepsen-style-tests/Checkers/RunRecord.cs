@@ -19,29 +19,50 @@ public sealed class RunRecord
     public RunRecord(History history)
     {
         History = history;
-        _callsByJob = new(() => history.Operations
-            .Where(operation => operation.Job is not null)
-            .OrderBy(operation => operation.Index.Value)
-            .ToLookup(operation => operation.Job!.Value.Key()));
-        _grantsByJob = new(() => history.Grants
-            .Where(pair => !pair.Call.Replayed)
-            .OrderBy(pair => pair.Call.Index.Value)
-            .ToLookup(pair => pair.Grant.Job.Key()));
-        _enqueuesByJob = new(() => history.Ok(OperationKind.Enqueue)
-            .SelectMany(call => call.Jobs.Where(asked => asked.Job is not null).Select(asked => (call, asked)))
-            .OrderBy(pair => pair.call.Index.Value)
-            .ToLookup(pair => pair.asked.Job!.Value.Key()));
-        _replacing = new(() => [.. history.Operations.Where(call => call.FollowUps.Any(followUp => followUp.Job.OnConflict == ConflictChoice.Replace))]);
-        _byQueue = new(() => history.Operations
-            .Where(operation => operation.Kind is OperationKind.Purge or OperationKind.Redrive or OperationKind.DeleteQueue && (operation.IsOk || operation.IsOpen))
-            .ToLookup(operation => (operation.Kind, operation.Queue)));
-        _bulks = new(() => history.Operations
-            .Where(operation => operation.Kind == OperationKind.Bulk && (operation.IsOk || operation.IsOpen))
-            .ToLookup(operation => (operation.Action, operation.Shard)));
+        _callsByJob = new(() =>
+            history
+                .Operations.Where(operation => operation.Job is not null)
+                .OrderBy(operation => operation.Index.Value)
+                .ToLookup(operation => operation.Job!.Value.Key())
+        );
+        _grantsByJob = new(() =>
+            history
+                .Grants.Where(pair => !pair.Call.Replayed)
+                .OrderBy(pair => pair.Call.Index.Value)
+                .ToLookup(pair => pair.Grant.Job.Key())
+        );
+        _enqueuesByJob = new(() =>
+            history
+                .Ok(OperationKind.Enqueue)
+                .SelectMany(call => call.Jobs.Where(asked => asked.Job is not null).Select(asked => (call, asked)))
+                .OrderBy(pair => pair.call.Index.Value)
+                .ToLookup(pair => pair.asked.Job!.Value.Key())
+        );
+        _replacing = new(() =>
+            [
+                .. history.Operations.Where(call =>
+                    call.FollowUps.Any(followUp => followUp.Job.OnConflict == ConflictChoice.Replace)
+                ),
+            ]
+        );
+        _byQueue = new(() =>
+            history
+                .Operations.Where(operation =>
+                    operation.Kind is OperationKind.Purge or OperationKind.Redrive or OperationKind.DeleteQueue
+                    && (operation.IsOk || operation.IsOpen)
+                )
+                .ToLookup(operation => (operation.Kind, operation.Queue))
+        );
+        _bulks = new(() =>
+            history
+                .Operations.Where(operation => operation.Kind == OperationKind.Bulk && (operation.IsOk || operation.IsOpen))
+                .ToLookup(operation => (operation.Action, operation.Shard))
+        );
         _attempts = new(() =>
         {
             var attempts = new Dictionary<(ShardId, ulong), long>();
-            foreach ((_, Grant grant) in history.Grants) attempts.TryAdd((grant.Job.Shard, grant.Fence), grant.Attempt);
+            foreach ((_, Grant grant) in history.Grants)
+                attempts.TryAdd((grant.Job.Shard, grant.Fence), grant.Attempt);
             return attempts;
         });
     }
@@ -49,7 +70,8 @@ public sealed class RunRecord
     public History History { get; }
 
     /// <summary>Returns the attempt number of a lease as reported to a client, or null if no client received the lease.</summary>
-    public long? AttemptOf(JobId job, ulong fence) => _attempts.Value.TryGetValue((job.Shard, fence), out long attempt) ? attempt : null;
+    public long? AttemptOf(JobId job, ulong fence) =>
+        _attempts.Value.TryGetValue((job.Shard, fence), out long attempt) ? attempt : null;
 
     /// <summary>
     /// Returns the job's retry policy: the one in its enqueue request, otherwise its queue's default at that time. Returns null
@@ -58,9 +80,12 @@ public sealed class RunRecord
     public RetryPolicy? RetryOf(JobId job)
     {
         (Operation? creator, RequestedJob? asked) = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created);
-        if (asked?.Retry is { } own) return own;
-        if (Truth is { } truth) return truth.Shards[job.Shard.Value].RetryOf(job);
-        bool mayHaveDefault = creator is null || History.Operations.Any(call => call.Kind == OperationKind.PutQueue && call.Queue == creator.Queue);
+        if (asked?.Retry is { } own)
+            return own;
+        if (Truth is { } truth)
+            return truth.Shards[job.Shard.Value].RetryOf(job);
+        bool mayHaveDefault =
+            creator is null || History.Operations.Any(call => call.Kind == OperationKind.PutQueue && call.Queue == creator.Queue);
         return mayHaveDefault ? null : Model.ModelBackOff.BuiltIn;
     }
 
@@ -125,11 +150,23 @@ public sealed class RunRecord
     public IEnumerable<Operation> BulkChangesAffecting(BulkAction action, JobId job)
     {
         Operation? creator = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
-        bool isSelected = Truth?.Shards[job.Shard.Value].Operations.Any(operation =>
-            operation.Action == action && operation.Selected.Exists(selected => selected.Sequence == job.Sequence)) ?? true;
-        if (!isSelected) return [];
-        return _bulks.Value[(action, job.Shard)].Where(change =>
-            creator is null || (change.Filter?.Queue is not { } queue || queue == creator.Queue && (change.IsOpen || change.Index >= creator.Index)));
+        bool isSelected = Truth
+            ?.Shards[job.Shard.Value]
+            .Operations.Any(operation =>
+                operation.Action == action && operation.Selected.Exists(selected => selected.Sequence == job.Sequence)
+            )
+            ?? true;
+        if (!isSelected)
+            return [];
+        return _bulks
+            .Value[(action, job.Shard)]
+            .Where(change =>
+                creator is null
+                || (
+                    change.Filter?.Queue is not { } queue
+                    || queue == creator.Queue && (change.IsOpen || change.Index >= creator.Index)
+                )
+            );
     }
 
     /// <summary>Returns whether a finished job may have been made ready again between two indexes.</summary>
@@ -142,19 +179,26 @@ public sealed class RunRecord
     /// <param name="through">The last index to consider.</param>
     public bool MayHaveBeenRevived(JobId job, JobState end, LogIndex after, LogIndex through)
     {
-        bool isManualRetry = CallsByJob[job.Key()].Any(call =>
-            call.Kind == OperationKind.Retry && (call.IsOpen || (call.IsOk && call.Index >= after && call.Index <= through)));
-        if (isManualRetry || end == JobState.Succeeded) return isManualRetry;
+        bool isManualRetry = CallsByJob[job.Key()]
+            .Any(call =>
+                call.Kind == OperationKind.Retry && (call.IsOpen || (call.IsOk && call.Index >= after && call.Index <= through))
+            );
+        if (isManualRetry || end == JobState.Succeeded)
+            return isManualRetry;
         IEnumerable<Operation> bulkRetries = BulkChangesAffecting(BulkAction.Retry, job);
-        if (end == JobState.Dead) bulkRetries = bulkRetries.Concat(QueueOperationsAffecting(OperationKind.Redrive, job));
-        return (bulkRetries.Any(call => call.IsOpen || call.Index <= through) && MayHaveBeenProcessed(BulkAction.Retry, job, after, through))
-            || MayFollowRetriedDependency(job.Key());
+        if (end == JobState.Dead)
+            bulkRetries = bulkRetries.Concat(QueueOperationsAffecting(OperationKind.Redrive, job));
+        return (
+                bulkRetries.Any(call => call.IsOpen || call.Index <= through)
+                && MayHaveBeenProcessed(BulkAction.Retry, job, after, through)
+            ) || MayFollowRetriedDependency(job.Key());
     }
 
     /// <summary>Returns the dependencies that accepted requests set on the job.</summary>
-    public IEnumerable<JobId> DependenciesOf(JobId job) => EnqueuesByJob[job.Key()]
-        .Where(pair => pair.Asked is { Created: true } or { Replaced: true })
-        .SelectMany(pair => pair.Asked.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
+    public IEnumerable<JobId> DependenciesOf(JobId job) =>
+        EnqueuesByJob[job.Key()]
+            .Where(pair => pair.Asked is { Created: true } or { Replaced: true })
+            .SelectMany(pair => pair.Asked.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
 
     /// <summary>
     /// A dependency may be in another shard, whose indexes are not comparable with the job's, so any retry of the dependency
@@ -162,16 +206,26 @@ public sealed class RunRecord
     /// </summary>
     private bool MayFollowRetriedDependency(JobId job)
     {
-        if (_followsDependency.TryGetValue(job, out bool follows)) return follows;
+        if (_followsDependency.TryGetValue(job, out bool follows))
+            return follows;
         _followsDependency[job] = false;
-        return _followsDependency[job] =
-            DependenciesOf(job).Any(dependency => MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
+        return _followsDependency[job] = DependenciesOf(job)
+            .Any(dependency => MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
     }
 
-    /// <summary>Whether an operation with this action processed the job between two indexes. True if the log is not known.</summary>
+    /// <summary>
+    /// Whether an operation with this action processed the job between two indexes. True if the log is not known.
+    /// </summary>
     private bool MayHaveBeenProcessed(BulkAction action, JobId job, LogIndex after, LogIndex through) =>
-        Truth?.Shards[job.Shard.Value].Operations.Any(operation => operation.Action == action && operation.Processed.Exists(
-            step => step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value)) ?? true;
+        Truth
+            ?.Shards[job.Shard.Value]
+            .Operations.Any(operation =>
+                operation.Action == action
+                && operation.Processed.Exists(step =>
+                    step.Sequence == job.Sequence && step.Index >= after.Value && step.Index <= through.Value
+                )
+            )
+        ?? true;
 
     /// <summary>
     /// Returns whether the job may have been given a new due time between two indexes, by a replacement under its unique key or
@@ -179,15 +233,30 @@ public sealed class RunRecord
     /// </summary>
     /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
     public bool MayHaveNewDueTime(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
-        EnqueuesByJob[job].Any(pair => pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through)
-        || CallsByJob[job].Any(call => call != except && call is { Kind: OperationKind.Change, IsTimed: true }
-            && (call.IsOpen || (call.IsOk && call.Index >= from && call.Index <= through)))
-        || (WasReplacedByFollowUp(job, from, through, except) ?? _replacing.Value.Any(call =>
-            (call.IsOpen || call.Job?.Shard != job.Shard || (call.IsOk && call.Index >= from && call.Index <= through)) && MayReplace(call, job)));
+        EnqueuesByJob[job]
+            .Any(pair =>
+                pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through
+            )
+        || CallsByJob[job]
+            .Any(call =>
+                call != except
+                && call is { Kind: OperationKind.Change, IsTimed: true }
+                && (call.IsOpen || (call.IsOk && call.Index >= from && call.Index <= through))
+            )
+        || (
+            WasReplacedByFollowUp(job, from, through, except)
+            ?? _replacing.Value.Any(call =>
+                (call.IsOpen || call.Job?.Shard != job.Shard || (call.IsOk && call.Index >= from && call.Index <= through))
+                && MayReplace(call, job)
+            )
+        );
 
-    /// <summary>Whether the log shows a replacement that is not the call <paramref name="except"/>. Null if the log is not known.</summary>
+    /// <summary>
+    /// Whether the log shows a replacement that is not the call <paramref name="except"/>. Null if the log is not known.
+    /// </summary>
     private bool? WasReplacedByFollowUp(JobId job, LogIndex from, LogIndex through, Operation? except) =>
-        Truth?.Shards[job.Shard.Value].ReplacementsOf(job).Count(index => index >= from.Value && index <= through.Value) is { } count
+        Truth?.Shards[job.Shard.Value].ReplacementsOf(job).Count(index => index >= from.Value && index <= through.Value)
+            is { } count
             ? count > (except?.Jobs.Count(asked => asked.Replaced == true && asked.Job?.Key() == job) ?? 0)
             : null;
 
@@ -195,8 +264,11 @@ public sealed class RunRecord
     /// Returns whether a follow-up job of the call, possibly from another shard, may replace this job. The job's unique key is
     /// known only if the history contains its enqueue.
     /// </summary>
-    private bool MayReplace(Operation call, JobId job) => call.FollowUps.Any(followUp => followUp.Job.OnConflict == ConflictChoice.Replace
-        && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Asked.UniqueKey == followUp.Job.Key)));
+    private bool MayReplace(Operation call, JobId job) =>
+        call.FollowUps.Any(followUp =>
+            followUp.Job.OnConflict == ConflictChoice.Replace
+            && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Asked.UniqueKey == followUp.Job.Key))
+        );
 
     /// <summary>The grants returned to clients, by job, in log order, excluding replays.</summary>
     public ILookup<JobId, (Operation Call, Grant Grant)> GrantsByJob => _grantsByJob.Value;

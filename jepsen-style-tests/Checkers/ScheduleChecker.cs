@@ -20,15 +20,23 @@ public static class ScheduleChecker
         int checkedCount = 0;
         foreach (ShardGroundTruth shard in record.Truth?.Shards ?? [])
         {
-            IEnumerable<Operation> accepted = record.History.Operations
-                .Where(call => call is { Schedule: not null, IsOk: true, Replayed: false } && call.Shard == shard.Shard)
+            IEnumerable<Operation> accepted = record
+                .History.Operations.Where(call =>
+                    call is { Schedule: not null, IsOk: true, Replayed: false } && call.Shard == shard.Shard
+                )
                 .OrderBy(call => call.Index.Value);
             foreach (IGrouping<string?, Operation> calls in accepted.GroupBy(call => call.Schedule))
             {
                 HashSet<long> refused =
-                    [.. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs)];
-                checkedCount += CheckSchedule([.. calls], [.. shard.Fired.Where(job => job.Schedule == calls.Key)], refused,
-                    shard.StampOf);
+                [
+                    .. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs),
+                ];
+                checkedCount += CheckSchedule(
+                    [.. calls],
+                    [.. shard.Fired.Where(job => job.Schedule == calls.Key)],
+                    refused,
+                    shard.StampOf
+                );
             }
         }
 
@@ -41,13 +49,20 @@ public static class ScheduleChecker
     /// <param name="refused">The occurrences whose job the queue rejected, in Unix ms.</param>
     /// <param name="stampOf">Returns the timestamp of an entry in Unix ms.</param>
     public static int CheckSchedule(
-        IReadOnlyList<Operation> calls, IReadOnlyList<FiredJob> jobs, IReadOnlySet<long> refused, Func<LogIndex, long> stampOf)
+        IReadOnlyList<Operation> calls,
+        IReadOnlyList<FiredJob> jobs,
+        IReadOnlySet<long> refused,
+        Func<LogIndex, long> stampOf
+    )
     {
         ArgumentNullException.ThrowIfNull(refused);
         ArgumentNullException.ThrowIfNull(stampOf);
         List<FiredJob> fired = [.. jobs];
         foreach (Operation run in calls.Where(call => call.Kind == OperationKind.RunSchedule))
-            Require.That(fired.Remove(new FiredJob(run.Schedule!, stampOf(run.Index), run.Index)), $"P12: {run} did not create a job");
+            Require.That(
+                fired.Remove(new FiredJob(run.Schedule!, stampOf(run.Index), run.Index)),
+                $"P12: {run} did not create a job"
+            );
 
         List<Operation> puts = [.. calls.Where(call => call.Kind is OperationKind.PutSchedule or OperationKind.DeleteSchedule)];
         int checkedCount = 0;
@@ -56,10 +71,12 @@ public static class ScheduleChecker
         {
             // A PUT that keeps the period keeps the occurrences. Two PUTs in one entry are skipped because their order is unknown
             // here.
-            if (puts[i].EveryMs == everyMs) continue;
+            if (puts[i].EveryMs == everyMs)
+                continue;
             everyMs = puts[i].EveryMs;
             LogIndex end = puts.Skip(i).FirstOrDefault(call => call.EveryMs != everyMs)?.Index ?? new LogIndex(long.MaxValue);
-            if (everyMs is not { } every || puts.Count(call => call.Index == puts[i].Index) > 1) continue;
+            if (everyMs is not { } every || puts.Count(call => call.Index == puts[i].Index) > 1)
+                continue;
             long time = stampOf(puts[i].Index) + every;
             foreach (FiredJob job in fired.Where(job => job.Index > puts[i].Index && job.Index <= end))
             {
@@ -67,9 +84,13 @@ public static class ScheduleChecker
                     time += every;
                 Require.That(
                     job.ScheduledForMs == time,
-                    $"P12: schedule {job.Schedule} has a job for {job.ScheduledForMs} at {job.Index}, but its next occurrence was {time}");
+                    $"P12: schedule {job.Schedule} has a job for {job.ScheduledForMs} at {job.Index}, "
+                        + $"but its next occurrence was {time}"
+                );
                 Require.That(
-                    !IsPausedAt(calls, job.Index), $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused");
+                    !IsPausedAt(calls, job.Index),
+                    $"P12: schedule {job.Schedule} fired at {job.Index} while it was paused"
+                );
                 time += every;
                 checkedCount++;
             }
@@ -82,11 +103,17 @@ public static class ScheduleChecker
 
     /// <summary>Returns whether the schedule was paused at any point between a time and an entry.</summary>
     private static bool WasPaused(IReadOnlyList<Operation> calls, long fromMs, LogIndex until, Func<LogIndex, long> stampOf) =>
-        calls.Any(pause => pause.Kind == OperationKind.PauseSchedule && pause.Index <= until
-            && !calls.Any(end => EndsPause(end) && end.Index > pause.Index && stampOf(end.Index) < fromMs));
+        calls.Any(pause =>
+            pause.Kind == OperationKind.PauseSchedule
+            && pause.Index <= until
+            && !calls.Any(end => EndsPause(end) && end.Index > pause.Index && stampOf(end.Index) < fromMs)
+        );
 
     /// <summary>Returns whether the schedule was definitely paused throughout an entry.</summary>
     private static bool IsPausedAt(IReadOnlyList<Operation> calls, LogIndex index) =>
-        calls.Any(pause => pause.Kind == OperationKind.PauseSchedule && pause.Index < index
-            && !calls.Any(end => EndsPause(end) && end.Index >= pause.Index && end.Index <= index));
+        calls.Any(pause =>
+            pause.Kind == OperationKind.PauseSchedule
+            && pause.Index < index
+            && !calls.Any(end => EndsPause(end) && end.Index >= pause.Index && end.Index <= index)
+        );
 }

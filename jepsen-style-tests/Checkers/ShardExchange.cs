@@ -24,12 +24,14 @@ public readonly record struct ShardExchange(CommandType Type, ShardId Sender, ul
         }
 
         var reader = new MessagePackReader(body);
-        if (!type.IsShardMessage() || !reader.TryReadArrayHeader(out _) || reader.TryReadNil()) return null;
+        if (!type.IsShardMessage() || !reader.TryReadArrayHeader(out _) || reader.TryReadNil())
+            return null;
         Require.Readable(reader.TryReadArrayHeader(out _) & reader.TryReadBinary(out ReadOnlySpan<byte> key));
         return new ShardExchange(
             type,
             new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(key[(sizeof(ulong) + sizeof(uint))..])),
-            BinaryPrimitives.ReadUInt64LittleEndian(key));
+            BinaryPrimitives.ReadUInt64LittleEndian(key)
+        );
     }
 
     public override string ToString() => $"{Type} message {Number} of shard {Sender}";

@@ -28,7 +28,12 @@ public sealed class ShardGroundTruth
     private readonly List<(LogIndex Index, ShardExchange Exchange)> _exchanges = [];
 
     internal ShardGroundTruth(
-        GroundTruth truth, ShardId shard, IReadOnlyList<ReadOnlyMemory<byte>> log, IEnumerable<Operation> reads, IReadOnlySet<long>? audits)
+        GroundTruth truth,
+        ShardId shard,
+        IReadOnlyList<ReadOnlyMemory<byte>> log,
+        IEnumerable<Operation> reads,
+        IReadOnlySet<long>? audits
+    )
     {
         _audits = audits;
         _truth = truth;
@@ -39,7 +44,8 @@ public sealed class ShardGroundTruth
         GroupWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         UniqueWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P4"));
         Permits = new PermitRecorder(_model).Permits;
-        _model.CameDue += job => _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));
+        _model.CameDue += job =>
+            _due.Add((new LogIndex(_model.Index), _model.Now, _model.Now - Math.Max(job.RunAt, job.WaitedUntil ?? 0)));
         Replay(log);
     }
 
@@ -123,18 +129,21 @@ public sealed class ShardGroundTruth
             long pagesBefore = pages.AllocatedPages;
             store.Apply(header, entry.Span, output);
             CheckStateFull(store, Math.Max(pagesBefore, pages.AllocatedPages), output.Codes);
-            if (_audits?.Contains(header.Index.Value) == true) _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
+            if (_audits?.Contains(header.Index.Value) == true)
+                _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
             RecordFired(store, output);
             Apply(header, entry.Span, output.Codes, output.OperationSteps);
             CompareReads();
             // Work that was deferred to a later entry is visible to readers until then, so the model must match in this state
             // too.
-            if (store.HasDueWork) CompareQueues(store);
+            if (store.HasDueWork)
+                CompareQueues(store);
         }
 
         StateHash = store.StateHash;
         CompareJobs(store);
-        if (_reads.TryPeek(out Operation? read)) _truth.ReportDifference($"{read} saw an entry that is not in the log");
+        if (_reads.TryPeek(out Operation? read))
+            _truth.ReportDifference($"{read} saw an entry that is not in the log");
     }
 
     /// <summary>
@@ -143,12 +152,21 @@ public sealed class ShardGroundTruth
     /// </summary>
     private void CheckStateFull(JobStore store, long pages, List<ResultCode> codes)
     {
-        if (!codes.Contains(ResultCode.StateFull)) return;
+        if (!codes.Contains(ResultCode.StateFull))
+            return;
         long highWater = store.Settings.StateHighWaterPages;
-        if (highWater == 0 || pages + PagesFreedPerEntry < highWater) _truth.ReportDifference($"new work was rejected at {store.AppliedIndex} for lack of space, with only {pages} of {highWater} pages in use");
+        if (highWater == 0 || pages + PagesFreedPerEntry < highWater)
+            _truth.ReportDifference(
+                $"new work was rejected at {store.AppliedIndex} for lack of space, with only {pages} of {highWater} pages in use"
+            );
     }
 
-    private void Apply(in EntryHeader header, ReadOnlySpan<byte> entry, List<ResultCode> codes, List<(ulong, ulong)> operationSteps)
+    private void Apply(
+        in EntryHeader header,
+        ReadOnlySpan<byte> entry,
+        List<ResultCode> codes,
+        List<(ulong, ulong)> operationSteps
+    )
     {
         int position = 0;
         _model.Index = header.Index.Value;
@@ -158,9 +176,14 @@ public sealed class ShardGroundTruth
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type < CommandFrame.FirstJobType) continue;
-            if (isBetween && !IsInternalCommand((CommandType)frame.Type)) _model.Coverage.InterleavedCommands++;
-            if (codes[position] == ResultCode.Ok && ShardExchange.Read(Shard, (CommandType)frame.Type, frame.Body) is { } exchange)
+            if (frame.Type < CommandFrame.FirstJobType)
+                continue;
+            if (isBetween && !IsInternalCommand((CommandType)frame.Type))
+                _model.Coverage.InterleavedCommands++;
+            if (
+                codes[position] == ResultCode.Ok
+                && ShardExchange.Read(Shard, (CommandType)frame.Type, frame.Body) is { } exchange
+            )
                 _exchanges.Add((header.Index, exchange));
             _model.StateIsFull = codes[position++] == ResultCode.StateFull;
             Run(frame);
@@ -173,36 +196,50 @@ public sealed class ShardGroundTruth
     private void RecordFired(JobStore store, ApplyOutput output)
     {
         _model.FireCodes.Clear();
-        foreach (ResultCode code in output.FireCodes) _model.FireCodes.Enqueue(code);
+        foreach (ResultCode code in output.FireCodes)
+            _model.FireCodes.Enqueue(code);
         _model.MoveCodes.Clear();
-        foreach (ResultCode code in output.MoveCodes) _model.MoveCodes.Enqueue(code);
+        foreach (ResultCode code in output.MoveCodes)
+            _model.MoveCodes.Enqueue(code);
         using var buffer = new PooledBuffer();
         foreach (JobId id in output.Created!)
         {
             buffer.Clear();
-            if (!store.TryWriteJob(id, withPayload: false, new MessagePackWriter(buffer))) continue;
+            if (!store.TryWriteJob(id, withPayload: false, new MessagePackWriter(buffer)))
+                continue;
             var reader = new MessagePackReader(buffer.WrittenSpan);
             Require.Readable(JobView.TryRead(ref reader, out JobView job));
-            if (job.ScheduledForMs is { } time) _fired.Add(new FiredJob(ViewText.Text(job.Schedule)!, time, store.AppliedIndex));
+            if (job.ScheduledForMs is { } time)
+                _fired.Add(new FiredJob(ViewText.Text(job.Schedule)!, time, store.AppliedIndex));
         }
     }
 
-    private static bool IsInternalCommand(CommandType type) => type is CommandType.Settings or CommandType.Tick or CommandType.Checkpoint or CommandType.ScheduleTimes or CommandType.Delivered;
+    private static bool IsInternalCommand(CommandType type) =>
+        type
+            is CommandType.Settings
+                or CommandType.Tick
+                or CommandType.Checkpoint
+                or CommandType.ScheduleTimes
+                or CommandType.Delivered;
 
     private void Run(in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
         bool numbered = !IsInternalCommand(type) && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         Operation? call = _truth.CallOf(frame);
-        if (numbered && !_requests.TryMark(frame.Origin, frame.RequestNumber)) return;
+        if (numbered && !_requests.TryMark(frame.Origin, frame.RequestNumber))
+            return;
         bool isNumberedLease = type == CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         _model.WasGranted = isNumberedLease && _requests.IsMarked(frame.Origin, frame.RequestNumber);
         string response = CommandText.Run(_model, frame);
-        if (response.StartsWith(nameof(ResultCode.DuplicateRequest), StringComparison.Ordinal)) return;
+        if (response.StartsWith(nameof(ResultCode.DuplicateRequest), StringComparison.Ordinal))
+            return;
         if (isNumberedLease && response.StartsWith(nameof(ResultCode.Ok), StringComparison.Ordinal))
             _requests.TryMark(frame.Origin, frame.RequestNumber);
-        if (type == CommandType.Lease) RecordGrants(frame, call);
-        if (call is not null) Reconcile(call, response);
+        if (type == CommandType.Lease)
+            RecordGrants(frame, call);
+        if (call is not null)
+            Reconcile(call, response);
     }
 
     /// <summary>
@@ -212,7 +249,12 @@ public sealed class ShardGroundTruth
     private void Reconcile(Operation call, string response)
     {
         var index = new LogIndex(_model.Index);
-        if (call.WaitsForCapacity && call.Index != index && response.StartsWith(nameof(ResultCode.QueueFull), StringComparison.Ordinal)) return;
+        if (
+            call.WaitsForCapacity
+            && call.Index != index
+            && response.StartsWith(nameof(ResultCode.QueueFull), StringComparison.Ordinal)
+        )
+            return;
         bool empty = response.StartsWith(nameof(ResultCode.Empty), StringComparison.Ordinal);
         switch (call.End)
         {
@@ -220,13 +262,16 @@ public sealed class ShardGroundTruth
                 // A lease request that its node resent may appear twice in one entry. The first copy that was granted jobs
                 // produces the response, and the other copy's grants are released.
                 bool isLease = call.Kind == OperationKind.Lease;
-                if ((isLease && empty) || (!_truth.MarkFoundInLog(call) && isLease)) break;
+                if ((isLease && empty) || (!_truth.MarkFoundInLog(call) && isLease))
+                    break;
                 call.Term = TermOf(call.Index);
-                if (call.Answer is { } actual && actual != response) ReportDifference($"{call} received", actual, response);
+                if (call.Answer is { } actual && actual != response)
+                    ReportDifference($"{call} received", actual, response);
                 break;
             case OperationEnd.NotApplied when !empty:
                 // A grant to a rejected request is checked by how its lease ended.
-                if (call.Kind == OperationKind.Lease) break;
+                if (call.Kind == OperationKind.Lease)
+                    break;
                 _truth.ReportDifference($"a call was rejected as not applied but is in the log at {index}: {call}", "P1");
                 break;
             case OperationEnd.Info when !call.FoundInLog && !empty && call.Kind != OperationKind.Lease:
@@ -268,11 +313,19 @@ public sealed class ShardGroundTruth
         for (int i = 0; i < call.Rows.Count && i < effect.Statuses.Count; i++)
         {
             Operation row = call.Rows[i];
-            (row.FoundInLog, row.Index, row.Term, row.Code, row.Status, row.Replayed) = (true, call.Index, call.Term, call.Code, effect.Statuses[i], call.Replayed);
+            (row.FoundInLog, row.Index, row.Term, row.Code, row.Status, row.Replayed) = (
+                true,
+                call.Index,
+                call.Term,
+                call.Code,
+                effect.Statuses[i],
+                call.Replayed
+            );
             row.ExpiresAtMs = _model.Find(row.Job!.Value.Sequence)?.LeaseEnd ?? 0;
         }
 
-        if (!call.IsOnLease || call.Rows.Count > 0 || effect.Statuses.Count == 0) return;
+        if (!call.IsOnLease || call.Rows.Count > 0 || effect.Statuses.Count == 0)
+            return;
         call.Status = effect.Statuses[0];
         call.ExpiresAtMs = _model.Find(call.Job!.Value.Sequence)?.LeaseEnd ?? 0;
     }
@@ -303,7 +356,8 @@ public sealed class ShardGroundTruth
     private void RecordLeaseEnd(ModelJob job, string by)
     {
         LogGrant grant = _running[job.Sequence];
-        if (grant.EndedBy is null) (grant.EndIndex, grant.EndStampMs) = (new LogIndex(_model.Index), _model.Now);
+        if (grant.EndedBy is null)
+            (grant.EndIndex, grant.EndStampMs) = (new LogIndex(_model.Index), _model.Now);
         grant.EndedBy = by;
         grant.HadExpired |= by == "expiry";
     }
@@ -326,8 +380,11 @@ public sealed class ShardGroundTruth
                 OperationKind.ReadOperation => _model.Operation(read.Operated!.Value.Number)?.ToString() ?? "",
                 _ => string.Join('\n', Page(read).Select(_model.TextOf)),
             };
-            bool waited = read is { Kind: OperationKind.Read, WaitMs: > 0 } && read.Answer == _model.SnapshotAtFinish(read.Job!.Value.Sequence)?.ToString();
-            if (read.Answer != expected && !waited) ReportDifference($"{read} saw", read.Answer!, expected);
+            bool waited =
+                read is { Kind: OperationKind.Read, WaitMs: > 0 }
+                && read.Answer == _model.SnapshotAtFinish(read.Job!.Value.Sequence)?.ToString();
+            if (read.Answer != expected && !waited)
+                ReportDifference($"{read} saw", read.Answer!, expected);
         }
     }
 
@@ -338,7 +395,10 @@ public sealed class ShardGroundTruth
     private void CheckEmptyLease(Operation lease)
     {
         if (_model.FindLeasable(lease.Queues, lease.PullAheadMs) is { } job)
-            _truth.ReportDifference($"{lease} got a response that there is nothing to lease, but could have leased job {job.Sequence} of {job.Queue.Name}, which is {job.State}");
+            _truth.ReportDifference(
+                $"{lease} got a response that there is nothing to lease, "
+                    + $"but could have leased job {job.Sequence} of {job.Queue.Name}, which is {job.State}"
+            );
     }
 
     /// <summary>Reports a mismatch. The first line shows only the differences, and both complete texts follow.</summary>
@@ -352,14 +412,16 @@ public sealed class ShardGroundTruth
         InOrder(_model.Queues.Where(queue => read.After is null || string.CompareOrdinal(queue.Name, read.After) > 0))
             .Take(read.Limit == 0 ? int.MaxValue : read.Limit);
 
-    private static IOrderedEnumerable<ModelQueue> InOrder(IEnumerable<ModelQueue> queues) => queues.OrderBy(queue => queue.Name, StringComparer.Ordinal);
+    private static IOrderedEnumerable<ModelQueue> InOrder(IEnumerable<ModelQueue> queues) =>
+        queues.OrderBy(queue => queue.Name, StringComparer.Ordinal);
 
     /// <summary>Checks that the real store ends with the same jobs and queues as the model.</summary>
     private void CompareJobs(JobStore store)
     {
         CompareQueues(store);
         long kept = _model.Jobs.LongCount(job => !job.IsRemoved || job.HoldsKey);
-        if (kept != store.JobCount) _truth.ReportDifference($"the store of shard {Shard} has {store.JobCount} jobs, but the model has {kept}");
+        if (kept != store.JobCount)
+            _truth.ReportDifference($"the store of shard {Shard} has {store.JobCount} jobs, but the model has {kept}");
     }
 
     private void CompareQueues(JobStore store)
@@ -376,6 +438,7 @@ public sealed class ShardGroundTruth
 
         string stored = string.Join('\n', has);
         string expected = string.Join('\n', InOrder(_model.Queues).Select(_model.TextOf));
-        if (stored != expected) ReportDifference($"at {store.AppliedIndex} the store has queues", stored, expected);
+        if (stored != expected)
+            ReportDifference($"at {store.AppliedIndex} the store has queues", stored, expected);
     }
 }

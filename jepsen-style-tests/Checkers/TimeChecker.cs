@@ -44,7 +44,16 @@ public sealed class TimeChecker
     /// <param name="lastStampMs">The timestamp of the preceding entry, or null if unknown.</param>
     /// <param name="minMs">The earliest possible median of the wall clocks.</param>
     /// <param name="maxMs">The latest possible median.</param>
-    public void OnTermStart(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, long? lastStampMs, long minMs, long maxMs)
+    public void OnTermStart(
+        ShardId shard,
+        long term,
+        NodeId leader,
+        long stampMs,
+        long ownMicroseconds,
+        long? lastStampMs,
+        long minMs,
+        long maxMs
+    )
     {
         string prefix = $"P5: node {leader} begins term {term} of shard {shard} at {stampMs}";
         Require.That(stampMs >= (lastStampMs ?? 0), $"{prefix}, {lastStampMs - stampMs} ms before the last stamp");
@@ -61,25 +70,44 @@ public sealed class TimeChecker
     /// may still be pending.
     /// </param>
     /// <param name="agreedMs">Returns the latest time that a majority's clocks may have reached.</param>
-    public void OnTimestamp(ShardId shard, long term, NodeId leader, long stampMs, long ownMicroseconds, bool isCorrected, Func<long> agreedMs)
+    public void OnTimestamp(
+        ShardId shard,
+        long term,
+        NodeId leader,
+        long stampMs,
+        long ownMicroseconds,
+        bool isCorrected,
+        Func<long> agreedMs
+    )
     {
         ArgumentNullException.ThrowIfNull(agreedMs);
         // Skip a term whose start was not observed.
-        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader) return;
+        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader)
+            return;
         long elapsed = ownMicroseconds - clock.At;
         long min = clock.Min + Slowest(elapsed);
         long max = clock.Max + Fastest(elapsed);
-        string Prefix() => $"P5: node {leader} leads term {term} of shard {shard} and assigns timestamp {stampMs}, {stampMs - clock.StampMs} ms after the last one, {elapsed / Millisecond} ms later";
+        string Prefix() =>
+            $"P5: node {leader} leads term {term} of shard {shard} and assigns timestamp {stampMs}, "
+            + $"{stampMs - clock.StampMs} ms after the last one, {elapsed / Millisecond} ms later";
         Require.That(stampMs >= clock.StampMs, $"{Prefix()}: time goes back");
-        if (MayStep(stampMs, min, max, agreedMs)) (min, max) = (Min(stampMs), Max(stampMs));
-        Require.That(stampMs * Millisecond <= max, $"{Prefix()}: {stampMs - (max / Millisecond)} ms more than corrections may add");
-        Require.That((stampMs + 1) * Millisecond > min, $"{Prefix()}: {(min / Millisecond) - stampMs} ms less than corrections may leave");
+        if (MayStep(stampMs, min, max, agreedMs))
+            (min, max) = (Min(stampMs), Max(stampMs));
+        Require.That(
+            stampMs * Millisecond <= max,
+            $"{Prefix()}: {stampMs - (max / Millisecond)} ms more than corrections may add"
+        );
+        Require.That(
+            (stampMs + 1) * Millisecond > min,
+            $"{Prefix()}: {(min / Millisecond) - stampMs} ms less than corrections may leave"
+        );
         if (isCorrected)
         {
             max = Math.Min(max, Max(stampMs));
             // A repeated timestamp may have been held because a correction moved the clock behind it, so it does not raise the
             // lower bound.
-            if (stampMs > clock.StampMs) min = Math.Max(min, Min(stampMs));
+            if (stampMs > clock.StampMs)
+                min = Math.Max(min, Min(stampMs));
         }
 
         _termClocks[shard] = new TermClock(term, leader, ownMicroseconds, stampMs, min, max);
@@ -95,10 +123,12 @@ public sealed class TimeChecker
     public void OnClusterTime(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, Func<long> agreedMs)
     {
         ArgumentNullException.ThrowIfNull(agreedMs);
-        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader) return;
+        if (!_termClocks.TryGetValue(shard, out TermClock clock) || clock.Term != term || clock.Leader != leader)
+            return;
         long slowest = Slowest(ownMicroseconds - clock.At);
         long fastest = Fastest(ownMicroseconds - clock.At);
-        if (!MayStep(timeMs, clock.Min + slowest, clock.Max + fastest, agreedMs)) return;
+        if (!MayStep(timeMs, clock.Min + slowest, clock.Max + fastest, agreedMs))
+            return;
         // Treat the step as if it had happened at the last entry.
         _termClocks[shard] = clock with { Min = Min(timeMs) - slowest, Max = Max(timeMs) - fastest };
     }
@@ -114,9 +144,21 @@ public sealed class TimeChecker
     /// <param name="agreedMs">
     /// The time that a majority's clocks have definitely reached. The leader must not stay far behind it.
     /// </param>
-    public void CheckConvergence(ShardId shard, long term, NodeId leader, long timeMs, long ownMicroseconds, long minMs, long maxMs, long agreedMs)
+    public void CheckConvergence(
+        ShardId shard,
+        long term,
+        NodeId leader,
+        long timeMs,
+        long ownMicroseconds,
+        long minMs,
+        long maxMs,
+        long agreedMs
+    )
     {
-        int side = timeMs + NearMs < minMs ? 1 : timeMs - NearMs > maxMs ? -1 : 0;
+        int side =
+            timeMs + NearMs < minMs ? 1
+            : timeMs - NearMs > maxMs ? -1
+            : 0;
         _samples.TryGetValue(shard, out ConvergenceSample last);
         bool isSameSide = side != 0 && last.Side == side && last.Term == term && last.Leader == leader;
         long elapsedMs = (ownMicroseconds - last.At) / Millisecond;
@@ -126,7 +168,10 @@ public sealed class TimeChecker
         _samples[shard] = new ConvergenceSample(term, leader, ownMicroseconds, timeMs, side, times);
         Require.That(
             times < MaxStalledSamples,
-            $"P5: node {leader} leads term {term} of shard {shard}, its time is {(side > 0 ? minMs - timeMs : timeMs - maxMs)} ms {(side > 0 ? "behind" : "ahead of")} the median of a majority's clocks, and it gained {gainedMs} ms in {elapsedMs}");
+            $"P5: node {leader} leads term {term} of shard {shard}, its time is "
+                + $"{(side > 0 ? minMs - timeMs : timeMs - maxMs)} ms {(side > 0 ? "behind" : "ahead of")} the median of a "
+                + $"majority's clocks, and it gained {gainedMs} ms in {elapsedMs}"
+        );
     }
 
     /// <summary>Records that the leader does not know a majority's clocks, so its time does not have to converge.</summary>

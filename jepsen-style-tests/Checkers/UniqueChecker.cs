@@ -14,24 +14,35 @@ public static class UniqueChecker
     public static void Check(RunRecord record)
     {
         record.Truth?.RequireSame("P4");
-        var keyed = record.History.Ok(OperationKind.Enqueue)
+        var keyed = record
+            .History.Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
-            .SelectMany(call => call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null }).Select(asked => (Call: call, Asked: asked)));
-        ILookup<string, Operation> openLeases = record.History.Operations
-            .Where(call => call.Kind == OperationKind.Lease && (call.End != OperationEnd.Applied || call.SpansShards))
+            .SelectMany(call =>
+                call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null })
+                    .Select(asked => (Call: call, Asked: asked))
+            );
+        ILookup<string, Operation> openLeases = record
+            .History.Operations.Where(call =>
+                call.Kind == OperationKind.Lease && (call.End != OperationEnd.Applied || call.SpansShards)
+            )
             .SelectMany(call => call.Queues.Select(queue => (queue, call)))
             .OrderBy(pair => pair.call.InvokedNs)
             .ToLookup(pair => pair.queue, pair => pair.call, StringComparer.Ordinal);
         // The queue's default expiry may release a key. Any setting requested before the job was created may apply.
-        ILookup<string, Operation> settings = record.History.Operations
-            .Where(call => call.Kind == OperationKind.PutQueue)
+        ILookup<string, Operation> settings = record
+            .History.Operations.Where(call => call.Kind == OperationKind.PutQueue)
             .ToLookup(call => call.Queue, StringComparer.Ordinal);
         foreach (var key in keyed.GroupBy(pair => (pair.Call.Queue, pair.Asked.UniqueKey!)))
         {
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
             // A client without a response may have given up long before the entry was applied, so it is unknown since when its
             // job has held the key.
-            CheckDisjoint([.. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog).Select(pair => HoldInterval(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call)))]);
+            CheckDisjoint([
+                .. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog)
+                    .Select(pair =>
+                        HoldInterval(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call))
+                    ),
+            ]);
             CheckNamed(record, [.. key]);
         }
     }
@@ -44,53 +55,81 @@ public static class UniqueChecker
         {
             Require.That(
                 holds[i].FromNs >= holds[i - 1].ToNs,
-                $"P4: {holds[i].Call} created a job at {holds[i].FromNs} ns while {holds[i - 1].Call} holds the key until {holds[i - 1].ToNs:0}");
+                $"P4: {holds[i].Call} created a job at {holds[i].FromNs} ns while {holds[i - 1].Call} holds the key "
+                    + $"until {holds[i - 1].ToNs:0}"
+            );
         }
     }
 
     /// <summary>
     /// Returns the shortest default expiry that a job of this call may have inherited from its queue, or null if there is none.
     /// </summary>
-    private static long? DefaultAge(IEnumerable<Operation> settings, Operation call) => settings
-        .Where(put => put.InvokedNs < call.ReturnedNs && (put.IsOk || put.IsOpen))
-        .Min(put => put.ExpireAfterMs);
+    private static long? DefaultAge(IEnumerable<Operation> settings, Operation call) =>
+        settings.Where(put => put.InvokedNs < call.ReturnedNs && (put.IsOk || put.IsOpen)).Min(put => put.ExpireAfterMs);
 
     /// <summary>
     /// Returns the interval in which the job definitely holds its key, because nothing that may release the key has started.
     /// </summary>
-    private static (long FromNs, double ToNs, Operation Call) HoldInterval(RunRecord record, Operation call, RequestedJob asked, Operation? openLease, long? defaultAgeMs)
+    private static (long FromNs, double ToNs, Operation Call) HoldInterval(
+        RunRecord record,
+        Operation call,
+        RequestedJob asked,
+        Operation? openLease,
+        long? defaultAgeMs
+    )
     {
-        double to = asked.Until == UniqueUntil.Window
-            ? After(record, call, asked.WindowMs)
-            : EndOfHold(record, call, asked, openLease, defaultAgeMs);
+        double to =
+            asked.Until == UniqueUntil.Window
+                ? After(record, call, asked.WindowMs)
+                : EndOfHold(record, call, asked, openLease, defaultAgeMs);
         // a dependency may cause the job to die at any time
-        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window) to = call.InvokedNs;
-        foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key())) to = Math.Min(to, deletion.InvokedNs);
+        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window)
+            to = call.InvokedNs;
+        foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key()))
+            to = Math.Min(to, deletion.InvokedNs);
         return (call.ReturnedNs, to, call);
     }
 
-    private static double EndOfHold(RunRecord record, Operation call, RequestedJob asked, Operation? openLease, long? defaultAgeMs)
+    private static double EndOfHold(
+        RunRecord record,
+        Operation call,
+        RequestedJob asked,
+        Operation? openLease,
+        long? defaultAgeMs
+    )
     {
         JobId job = asked.Job!.Value.Key();
         double to = double.MaxValue;
         foreach (Operation other in record.CallsByJob[job])
         {
-            bool mayFinish = other.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel
+            bool mayFinish =
+                other.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel
                 || (other.IsOnLease && asked.Until == UniqueUntil.Leased);
-            if (mayFinish && (other.IsOk || other.IsOpen)) to = Math.Min(to, other.InvokedNs);
+            if (mayFinish && (other.IsOk || other.IsOpen))
+                to = Math.Min(to, other.InvokedNs);
 
             // An extend may shorten the lease, and the job dies if its last lease expires. If the extend's outcome is unknown, so
             // is the new expiry time.
-            if (other is not { Kind: OperationKind.Extend, DelayMs: { } ms }) continue;
-            if (other.IsOpen) to = Math.Min(to, other.InvokedNs);
-            else if (other.IsOk) to = Math.Min(to, After(record, other, ms));
+            if (other is not { Kind: OperationKind.Extend, DelayMs: { } ms })
+                continue;
+            if (other.IsOpen)
+                to = Math.Min(to, other.InvokedNs);
+            else if (other.IsOk)
+                to = Math.Min(to, After(record, other, ms));
         }
 
-        foreach (Operation purge in record.QueueOperationsAffecting(OperationKind.Purge, job)) to = Math.Min(to, purge.InvokedNs);
-        foreach (Operation cancel in record.BulkChangesAffecting(BulkAction.Cancel, job).Concat(record.BulkChangesAffecting(BulkAction.Move, job))) to = Math.Min(to, cancel.InvokedNs);
+        foreach (Operation purge in record.QueueOperationsAffecting(OperationKind.Purge, job))
+            to = Math.Min(to, purge.InvokedNs);
+        foreach (
+            Operation cancel in record
+                .BulkChangesAffecting(BulkAction.Cancel, job)
+                .Concat(record.BulkChangesAffecting(BulkAction.Move, job))
+        )
+            to = Math.Min(to, cancel.InvokedNs);
 
         // A job that is not leased may expire. A leased job may die when its last attempt ends.
-        if ((asked.ExpireAfterMs ?? defaultAgeMs) is { } age) to = Math.Min(to, After(record, call, age));
+        if ((asked.ExpireAfterMs ?? defaultAgeMs) is { } age)
+            to = Math.Min(to, After(record, call, age));
         foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
         {
             to = Math.Min(to, asked.Until == UniqueUntil.Leased ? lease.InvokedNs : After(record, lease, grant.LeaseMs));
@@ -101,12 +140,16 @@ public static class UniqueChecker
         bool mayBeLeased = record.Truth is null;
         foreach (LogGrant grant in record.Truth?.GrantsByJob[job] ?? [])
         {
-            if (record.GrantsByJob[job].Any(pair => pair.Grant.Fence == grant.Fence)) continue;
-            if (grant.Call is { } lease) to = Math.Min(to, lease.InvokedNs);
-            else mayBeLeased = true;
+            if (record.GrantsByJob[job].Any(pair => pair.Grant.Fence == grant.Fence))
+                continue;
+            if (grant.Call is { } lease)
+                to = Math.Min(to, lease.InvokedNs);
+            else
+                mayBeLeased = true;
         }
 
-        if (mayBeLeased && openLease is not null) to = Math.Min(to, openLease.InvokedNs);
+        if (mayBeLeased && openLease is not null)
+            to = Math.Min(to, openLease.InvokedNs);
         return to;
     }
 
@@ -121,15 +164,26 @@ public static class UniqueChecker
     {
         foreach ((Operation call, RequestedJob asked) in key)
         {
-            if (asked.Created) continue;
+            if (asked.Created)
+                continue;
             JobId named = asked.Job!.Value.Key();
-            (Operation Call, RequestedJob Asked) holder = key.Find(other => other.Asked.Created && other.Asked.Job!.Value.Key() == named);
-            Require.That(holder.Call is not null || MayHaveUnknownHolder(record, call, asked), $"P4: {call} names {named}, which no call created with that key");
-            if (holder.Call is null) continue;
+            (Operation Call, RequestedJob Asked) holder = key.Find(other =>
+                other.Asked.Created && other.Asked.Job!.Value.Key() == named
+            );
+            Require.That(
+                holder.Call is not null || MayHaveUnknownHolder(record, call, asked),
+                $"P4: {call} names {named}, which no call created with that key"
+            );
+            if (holder.Call is null)
+                continue;
             Require.That(holder.Call.Index <= call.Index, $"P4: {call} names the job of {holder.Call}, which came later");
-            if (holder.Asked.Until == UniqueUntil.Window) continue;
-            Operation? ack = record.CallsByJob[named].FirstOrDefault(other =>
-                other.Kind == OperationKind.Ack && other.TokenAccepted && !other.Replayed && other.Index < call.Index);
+            if (holder.Asked.Until == UniqueUntil.Window)
+                continue;
+            Operation? ack = record
+                .CallsByJob[named]
+                .FirstOrDefault(other =>
+                    other.Kind == OperationKind.Ack && other.TokenAccepted && !other.Replayed && other.Index < call.Index
+                );
             bool holds = ack is null || record.MayHaveBeenRevived(named, JobState.Succeeded, ack.Index, call.Index);
             Require.That(holds, $"P4: {call} names a job that was finished by {ack}");
         }
@@ -139,9 +193,19 @@ public static class UniqueChecker
     /// Returns whether the key's holder may have been created without a visible key: by an enqueue with an unknown outcome, an
     /// enqueue whose key the queue derived from the payload, a follow-up or a move.
     /// </summary>
-    private static bool MayHaveUnknownHolder(RunRecord record, Operation call, RequestedJob asked) => record.History.Operations.Any(other =>
-        other.FollowUps.Any(followUp => followUp.Queue == call.Queue && (followUp.Job.Key is null || followUp.Job.Key == asked.UniqueKey))
-        || (other.To == call.Queue && (other.IsOk || other.IsOpen))
-        || (other.Kind == OperationKind.Enqueue && other.Queue == call.Queue
-        && other.Jobs.Any(job => (other.IsOpen && job.UniqueKey == asked.UniqueKey) || (other.IsOk && job.UniqueKey is null && job.Job?.Key() == asked.Job?.Key()))));
+    private static bool MayHaveUnknownHolder(RunRecord record, Operation call, RequestedJob asked) =>
+        record.History.Operations.Any(other =>
+            other.FollowUps.Any(followUp =>
+                followUp.Queue == call.Queue && (followUp.Job.Key is null || followUp.Job.Key == asked.UniqueKey)
+            )
+            || (other.To == call.Queue && (other.IsOk || other.IsOpen))
+            || (
+                other.Kind == OperationKind.Enqueue
+                && other.Queue == call.Queue
+                && other.Jobs.Any(job =>
+                    (other.IsOpen && job.UniqueKey == asked.UniqueKey)
+                    || (other.IsOk && job.UniqueKey is null && job.Job?.Key() == asked.Job?.Key())
+                )
+            )
+        );
 }

@@ -33,7 +33,8 @@ public static class Verdicts
     /// <summary>Runs the checkers and throws the first violation.</summary>
     public static void Require(RunRecord record)
     {
-        foreach ((_, Action<RunRecord> check) in All) check(record);
+        foreach ((_, Action<RunRecord> check) in All)
+            check(record);
     }
 
     /// <summary>Returns each checker's finding, which is null if its property holds.</summary>

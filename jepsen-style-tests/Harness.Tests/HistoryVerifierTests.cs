@@ -78,7 +78,9 @@ public sealed class HistoryVerifierTests
     [InlineData("too_many_queues")]
     public void CallsThatFinishWorkMustNotBeRejectedForLackOfCapacity(string code)
     {
-        foreach (OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release })
+        foreach (
+            OperationKind kind in new[] { OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release }
+        )
         {
             HttpHistoryBuilder builder = FullLifecycle();
             builder.Enqueue(2, Response(503, null, Problem(code)));
@@ -117,8 +119,14 @@ public sealed class HistoryVerifierTests
         LogEntry[] entries = [.. Enumerable.Range(1, 7).Select(index => Start(1, index))];
         Dictionary<int, IReadOnlyList<LogEntry>> logs = new() { [1] = entries, [2] = entries };
         IReadOnlyList<(string Property, string? Finding)> findings = HistoryVerifier.Verify(
-            new History(builder.Calls), new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, logs);
-        Assert.Contains(findings, one => one.Property == "P10" && one.Finding?.Contains("is missing from the log", StringComparison.Ordinal) == true);
+            new History(builder.Calls),
+            new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
+            null,
+            logs
+        );
+        Assert.Contains(findings, one =>
+            one.Property == "P10" && one.Finding?.Contains("is missing from the log", StringComparison.Ordinal) == true
+        );
     }
 
     [Fact]
@@ -127,15 +135,25 @@ public sealed class HistoryVerifierTests
         HttpHistoryBuilder builder = FullLifecycle();
         Dictionary<int, IReadOnlyList<LogEntry>> logs = new() { [1] = [Start(1, 1)], [2] = [Start(1, 1)] };
         IReadOnlyList<(string Property, string? Finding)> findings = HistoryVerifier.Verify(
-            new History(builder.Calls), new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, logs);
-        Assert.Contains(findings, one => one.Property == "P1" && one.Finding?.Contains("the log ends at 1", StringComparison.Ordinal) == true);
+            new History(builder.Calls),
+            new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
+            null,
+            logs
+        );
+        Assert.Contains(findings, one =>
+            one.Property == "P1" && one.Finding?.Contains("the log ends at 1", StringComparison.Ordinal) == true
+        );
     }
 
     [Fact]
     public void DivergingLogsAreDetected()
     {
         Assert.Null(CheckLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(2, 2)]));
-        Assert.Contains("a different entry 2", CheckLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(3, 2)]), StringComparison.Ordinal);
+        Assert.Contains(
+            "a different entry 2",
+            CheckLogs([Start(1, 1), Start(2, 2)], [Start(1, 1), Start(3, 2)]),
+            StringComparison.Ordinal
+        );
         Assert.Contains("others 2", CheckLogs([Start(1, 1), Start(2, 2)], [Start(1, 1)]), StringComparison.Ordinal);
     }
 
@@ -146,8 +164,12 @@ public sealed class HistoryVerifierTests
         ClusterWatcher.Check(raft, Status(1, "leader", 4, 10, "00000000000000aa"));
         ClusterWatcher.Check(raft, Status(2, "follower", 4, 10, "00000000000000aa"));
         ClusterWatcher.Check(raft, Status(2, "leader", 5, 11, "00000000000000bb"));
-        Assert.Throws<PropertyViolatedException>(() => ClusterWatcher.Check(raft, Status(2, "leader", 4, 12, "00000000000000cc")));
-        Assert.Throws<PropertyViolatedException>(() => ClusterWatcher.Check(raft, Status(3, "follower", 5, 11, "00000000000000ee")));
+        Assert.Throws<PropertyViolatedException>(() =>
+            ClusterWatcher.Check(raft, Status(2, "leader", 4, 12, "00000000000000cc"))
+        );
+        Assert.Throws<PropertyViolatedException>(() =>
+            ClusterWatcher.Check(raft, Status(3, "follower", 5, 11, "00000000000000ee"))
+        );
     }
 
     private static HttpHistoryBuilder FullLifecycle()
@@ -161,14 +183,21 @@ public sealed class HistoryVerifierTests
         return builder;
     }
 
-    private static string? CheckLogs(IReadOnlyList<LogEntry> one, IReadOnlyList<LogEntry> other) => HistoryVerifier.Verify(
-        new History([]),
-        new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
-        null,
-        new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = one, [2] = other })[0].Finding;
+    private static string? CheckLogs(IReadOnlyList<LogEntry> one, IReadOnlyList<LogEntry> other) =>
+        HistoryVerifier
+            .Verify(
+                new History([]),
+                new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
+                null,
+                new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = one, [2] = other }
+            )[0]
+            .Finding;
 
-    private static LogEntry Start(long term, long index) => LogEntry.TermStart(default, new Term(term), new LogIndex(index), 1_000 * index);
+    private static LogEntry Start(long term, long index) =>
+        LogEntry.TermStart(default, new Term(term), new LogIndex(index), 1_000 * index);
 
-    private static byte[] Status(int node, string role, long term, long index, string hash) => Encoding.UTF8.GetBytes(
-        $$"""{ "nodeId": {{node}}, "shards": [ { "id": 0, "role": "{{role}}", "term": {{term}}, "stateHash": { "index": {{index}}, "hash": "{{hash}}" } } ] }""");
+    private static byte[] Status(int node, string role, long term, long index, string hash) =>
+        Encoding.UTF8.GetBytes(
+            $$"""{ "nodeId": {{node}}, "shards": [ { "id": 0, "role": "{{role}}", "term": {{term}}, "stateHash": { "index": {{index}}, "hash": "{{hash}}" } } ] }"""
+        );
 }

@@ -17,7 +17,10 @@ public sealed class HttpHistoryTests
         Assert.Equal((Job(5), true), (call.Jobs[0].Job, call.Jobs[0].Created));
         Operation again = _history.Enqueued(5, 12, replayed: true);
         Assert.True(again.Replayed);
-        Operation held = _history.Enqueue(6, Response(200, "0:13", Text(Job(5), "ready", 5, more: ",\"duplicate\":true,\"replaced\":false")));
+        Operation held = _history.Enqueue(
+            6,
+            Response(200, "0:13", Text(Job(5), "ready", 5, more: ",\"duplicate\":true,\"replaced\":false"))
+        );
         Assert.Equal((Job(5), false, false), (held.Jobs[0].Job, held.Jobs[0].Created, held.Jobs[0].Replaced));
     }
 
@@ -35,7 +38,10 @@ public sealed class HttpHistoryTests
     public void ARejectionWithALogIndexIsApplied()
     {
         Operation call = _history.Enqueue(1, Response(409, "0:9", Problem("unique_conflict")));
-        Assert.Equal((OperationEnd.Applied, ResultCode.UniqueConflict, "fail", 9L), (call.End, call.Code, call.Type, call.Index.Value));
+        Assert.Equal(
+            (OperationEnd.Applied, ResultCode.UniqueConflict, "fail", 9L),
+            (call.End, call.Code, call.Type, call.Index.Value)
+        );
         call = _history.Read(1, Response(404, "0:10", Problem("job_not_found")));
         Assert.Equal((OperationEnd.Applied, ResultCode.JobNotFound), (call.End, call.Code));
     }
@@ -43,11 +49,19 @@ public sealed class HttpHistoryTests
     [Fact]
     public void AnIndefiniteResponseLeavesTheOutcomeUnknown()
     {
-        foreach (RecordedResponse response in (RecordedResponse[])
-        [
-            RecordedResponse.None, Response(504, null, Problem("outcome_unknown")), Response(500, null, Problem("internal")), Response(502, null, "<html>"),
-            Response(503, null, "<html>"), Response(503, null, """{"message":"a proxy's"}"""), Response(503, null, "[]"), Response(504, "0:3", Problem("outcome_unknown")),
-        ])
+        foreach (
+            RecordedResponse response in (RecordedResponse[])
+                [
+                    RecordedResponse.None,
+                    Response(504, null, Problem("outcome_unknown")),
+                    Response(500, null, Problem("internal")),
+                    Response(502, null, "<html>"),
+                    Response(503, null, "<html>"),
+                    Response(503, null, """{"message":"a proxy's"}"""),
+                    Response(503, null, "[]"),
+                    Response(504, "0:3", Problem("outcome_unknown")),
+                ]
+        )
         {
             Operation call = _history.Enqueue(1, response);
             Assert.Equal((OperationEnd.Info, "info"), (call.End, call.Type));
@@ -74,7 +88,12 @@ public sealed class HttpHistoryTests
     [InlineData("invalid", OperationEnd.NotApplied, TokenStatus.Ok)]
     public void EachTokenStatusMapsToAnOutcome(string status, OperationEnd end, TokenStatus expected)
     {
-        Operation call = _history.OnLease(OperationKind.Ack, 1, 2, Response(200, "0:5", $$"""{"results":[{"token":"t","status":"{{status}}"}]}"""));
+        Operation call = _history.OnLease(
+            OperationKind.Ack,
+            1,
+            2,
+            Response(200, "0:5", $$"""{"results":[{"token":"t","status":"{{status}}"}]}""")
+        );
         Assert.Equal((end, expected), (call.End, call.Status));
     }
 
@@ -82,16 +101,30 @@ public sealed class HttpHistoryTests
     public void AnExtendRecordsTheNewExpiry()
     {
         Operation call = _history.OnLease(
-            OperationKind.Extend, 1, 2, Response(200, "0:5", """{"results":[{"token":"t","status":"ok","expiresAt":"1970-01-01T00:00:02.345Z","remainingMs":5}]}"""));
+            OperationKind.Extend,
+            1,
+            2,
+            Response(
+                200,
+                "0:5",
+                """{"results":[{"token":"t","status":"ok","expiresAt":"1970-01-01T00:00:02.345Z","remainingMs":5}]}"""
+            )
+        );
         Assert.Equal(2_345, call.ExpiresAtMs);
     }
 
     [Fact]
     public void AReadRecordsTheJob()
     {
-        Operation call = _history.Read(3, Response(200, "0:30", Text(Job(3), "dead", 3, 8, ",\"reason\":\"attempts\",\"finishedAt\":\"2026-01-01T00:00:01Z\"")));
+        Operation call = _history.Read(
+            3,
+            Response(200, "0:30", Text(Job(3), "dead", 3, 8, ",\"reason\":\"attempts\",\"finishedAt\":\"2026-01-01T00:00:01Z\""))
+        );
         JobSnapshot found = call.Found!;
-        Assert.Equal((JobState.Dead, JobReason.Attempts, 8L, "\"p3\""), (found.State, found.Reason, found.Version, found.Payload));
+        Assert.Equal(
+            (JobState.Dead, JobReason.Attempts, 8L, "\"p3\""),
+            (found.State, found.Reason, found.Version, found.Payload)
+        );
         Assert.Equal(1_000, found.FinishedAtMs - found.RunAtMs);
     }
 }

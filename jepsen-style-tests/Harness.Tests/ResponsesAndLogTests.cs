@@ -16,7 +16,8 @@ public sealed class ResponsesAndLogTests
     private readonly ShardLogBuilder _log = new();
     private readonly HttpHistoryBuilder _history = new();
 
-    private static string Ready => $$"""{"id":"{{Job(1)}}","queue":"q","state":"ready","priority":0,"attempt":0,"maxAttempts":25,"runs":0,"version":1,{{Times}}""";
+    private static string Ready =>
+        $$"""{"id":"{{Job(1)}}","queue":"q","state":"ready","priority":0,"attempt":0,"maxAttempts":25,"runs":0,"version":1,{{Times}}""";
 
     [Fact]
     public void ResponsesThatMatchTheLogViolateNothing()
@@ -35,7 +36,10 @@ public sealed class ResponsesAndLogTests
     [InlineData("\"tags\":[]", "\"tags\":[\"a\"]")]
     [InlineData("\"runs\":0", "\"cancelRequested\":true,\"runs\":0")]
     [InlineData("0000001-01\"}", "0000002-01\"}")]
-    [InlineData("\"attempts\":[]", "\"attempts\":[{\"attempt\":1,\"worker\":\"w\",\"startedAt\":\"1970-01-01T00:00:02.000Z\",\"outcome\":\"running\"}]")]
+    [InlineData(
+        "\"attempts\":[]",
+        "\"attempts\":[{\"attempt\":1,\"worker\":\"w\",\"startedAt\":\"1970-01-01T00:00:02.000Z\",\"outcome\":\"running\"}]"
+    )]
     public void AReadWithOneWrongValueIsDetected(string right, string wrong)
     {
         Enqueue(Ready + ",\"attempts\":[]}");
@@ -48,10 +52,22 @@ public sealed class ResponsesAndLogTests
     public void AStateHashThatDiffersFromTheLogIsDetected()
     {
         _log.Enqueue("\"p1\"", Mark);
-        ulong hash = GroundTruth.Replay(new History([]), [[.. _log.Nodes[1].Select(entry => entry.Bytes)]]).Shards[0].StateHash;
+        ulong hash = GroundTruth
+            .Replay(
+                new History([]),
+                [
+                    [.. _log.Nodes[1].Select(entry => entry.Bytes)],
+                ]
+            )
+            .Shards[0]
+            .StateHash;
         var none = new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>();
-        Assert.DoesNotContain(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash), one => one.Finding is not null);
-        Assert.Contains(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash + 1), one => one.Finding?.Contains("state hashes to", StringComparison.Ordinal) == true);
+        Assert.DoesNotContain(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash), one =>
+            one.Finding is not null
+        );
+        Assert.Contains(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash + 1), one =>
+            one.Finding?.Contains("state hashes to", StringComparison.Ordinal) == true
+        );
     }
 
     [Fact]
@@ -91,7 +107,10 @@ public sealed class ResponsesAndLogTests
         _log.Enqueue("\"p1\"", Mark);
         Operation call = _history.Enqueue(1, RecordedResponse.None, mark: Mark);
         var history = new History(_history.Calls);
-        Assert.DoesNotContain(HistoryVerifier.Verify(history, new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, _log.Nodes), one => one.Finding is not null);
+        Assert.DoesNotContain(
+            HistoryVerifier.Verify(history, new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, _log.Nodes),
+            one => one.Finding is not null
+        );
         Assert.Equal((true, 2L, 1UL), (call.FoundInLog, call.Index.Value, call.Jobs[0].Job!.Value.Sequence));
     }
 
@@ -108,9 +127,15 @@ public sealed class ResponsesAndLogTests
         Assert.Empty(Findings(call.InvokedNs));
     }
 
-    private IEnumerable<(string Property, string? Finding)> Findings(long healedNs) => HistoryVerifier
-        .Verify(new History(_history.Calls), new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), healedNs, _log.Nodes)
-        .Where(one => one.Finding is not null && one.Property != "P11");
+    private IEnumerable<(string Property, string? Finding)> Findings(long healedNs) =>
+        HistoryVerifier
+            .Verify(
+                new History(_history.Calls),
+                new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
+                healedNs,
+                _log.Nodes
+            )
+            .Where(one => one.Finding is not null && one.Property != "P11");
 
     private void Enqueue(string response)
     {

@@ -24,7 +24,9 @@ public sealed class ScheduleTests
     [Fact]
     public void TheTextFormatIsHumanReadable()
     {
-        const string Text = "after 1s cut leader for 3.2s; after 0.3s one-way to 2 for 1s; after 2s one-way from leader for 1s; after 4s ring for 0.005s";
+        const string Text =
+            "after 1s cut leader for 3.2s; after 0.3s one-way to 2 for 1s; after 2s one-way from leader for 1s; "
+            + "after 4s ring for 0.005s";
         Fault[] faults =
         [
             new(FaultKind.Cut, Node: null, IsDeaf: false, AfterMs: 1_000, DurationMs: 3_200),
@@ -84,7 +86,8 @@ public sealed class ScheduleTests
         int runs = 0;
         Schedule shortest = generated.Shortest(shorter =>
         {
-            if (++runs is not (3 or 5)) return false;
+            if (++runs is not (3 or 5))
+                return false;
             failed.Add(shorter);
             return true;
         });

@@ -17,7 +17,8 @@ internal sealed class ShardLogBuilder
     private readonly List<LogEntry> _entries = [LogEntry.TermStart(default, new Term(1), new LogIndex(1), 1_000)];
 
     /// <summary>The same log on two nodes.</summary>
-    public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes => new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
+    public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes =>
+        new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
 
     /// <summary>Appends an enqueue of one job to queue q and returns its index.</summary>
     public int Enqueue(string payload, string mark)
@@ -36,7 +37,14 @@ internal sealed class ShardLogBuilder
         var writer = new MessagePackWriter(body);
         LeaseCommand.WriteStart(writer, default, queueCount: 1);
         writer.WriteString("q");
-        LeaseCommand.WriteEnd(writer, maxJobs: 1, leaseMs: 10_000, Encoding.UTF8.GetBytes(worker), pullAheadMs: 0, maxBytes: 1_000_000);
+        LeaseCommand.WriteEnd(
+            writer,
+            maxJobs: 1,
+            leaseMs: 10_000,
+            Encoding.UTF8.GetBytes(worker),
+            pullAheadMs: 0,
+            maxBytes: 1_000_000
+        );
         return Add(CommandType.Lease, body.WrittenSpan);
     }
 
@@ -46,7 +54,16 @@ internal sealed class ShardLogBuilder
         byte[] entry = new byte[EntryHeader.Size + frame.Size];
         frame.Write(entry.AsSpan(EntryHeader.Size));
         int index = _entries.Count + 1;
-        new EntryHeader(EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, default, 1, new Term(1), new LogIndex(index), 1_000L * index, frame.Size).Seal(entry);
+        new EntryHeader(
+            EntryHeader.CurrentFormat,
+            EntryHeader.CurrentApplyLevel,
+            default,
+            1,
+            new Term(1),
+            new LogIndex(index),
+            1_000L * index,
+            frame.Size
+        ).Seal(entry);
         Assert.True(LogEntry.TryParse(entry, out LogEntry? parsed));
         _entries.Add(parsed);
         return index;

@@ -17,14 +17,18 @@ internal sealed class Cluster : IDisposable
     /// </param>
     /// <param name="settings">Additional settings for every node, as JSON properties that each end with a comma.</param>
     public Cluster(string program, string directory, int port, string settings = "")
-        : this(program, directory, [.. Enumerable.Range(port, Nodes).Select(http => new NodeEndpoints("127.0.0.1", http, http + PeerPortOffset))], settings)
-    {
-    }
+        : this(
+            program,
+            directory,
+            [.. Enumerable.Range(port, Nodes).Select(http => new NodeEndpoints("127.0.0.1", http, http + PeerPortOffset))],
+            settings
+        ) { }
 
     /// <summary>Creates a cluster with one node at each of the given addresses.</summary>
     public Cluster(string program, string directory, IReadOnlyList<NodeEndpoints> addresses, string settings)
-        : this([.. Enumerable.Range(1, addresses.Count).Select(id => new ProcessNode(program, directory, id, addresses, settings))]) =>
-        Directory.CreateDirectory(directory);
+        : this([
+            .. Enumerable.Range(1, addresses.Count).Select(id => new ProcessNode(program, directory, id, addresses, settings)),
+        ]) => Directory.CreateDirectory(directory);
 
     /// <summary>Creates a cluster from nodes that are ordered by id.</summary>
     public Cluster(IReadOnlyList<ClusterNode> nodes) => All = nodes;
@@ -38,8 +42,10 @@ internal sealed class Cluster : IDisposable
     public TimeSpan Start()
     {
         long start = Stopwatch.GetTimestamp();
-        foreach (ClusterNode node in All) node.Start();
-        foreach (ClusterNode node in All) EnsureReady(node);
+        foreach (ClusterNode node in All)
+            node.Start();
+        foreach (ClusterNode node in All)
+            EnsureReady(node);
         return Stopwatch.GetElapsedTime(start);
     }
 
@@ -61,7 +67,8 @@ internal sealed class Cluster : IDisposable
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < limit)
         {
-            if (All.FirstOrDefault(node => node.Cluster() is { IsCaughtUp: true }) is { } leader) return leader;
+            if (All.FirstOrDefault(node => node.Cluster() is { IsCaughtUp: true }) is { } leader)
+                return leader;
             Thread.Sleep(20);
         }
 
@@ -72,24 +79,34 @@ internal sealed class Cluster : IDisposable
     /// <param name="queried">The nodes to query; null for all nodes.</param>
     public ClusterNode? Leader(IEnumerable<ClusterNode>? queried = null)
     {
-        int leader = (queried ?? All).Select(node => node.Cluster()?.Leader ?? 0).Where(id => id > 0).GroupBy(id => id).MaxBy(group => group.Count())?.Key ?? 0;
+        int leader = (queried ?? All)
+            .Select(node => node.Cluster()?.Leader ?? 0)
+            .Where(id => id > 0)
+            .GroupBy(id => id)
+            .MaxBy(group => group.Count())
+            ?.Key
+            ?? 0;
         return All.FirstOrDefault(node => node.Id == leader);
     }
 
     public void KillAll()
     {
-        foreach (ClusterNode node in All) node.Send(Signals.Kill);
-        foreach (ClusterNode node in All) node.WaitForExit();
+        foreach (ClusterNode node in All)
+            node.Send(Signals.Kill);
+        foreach (ClusterNode node in All)
+            node.WaitForExit();
     }
 
     public void Dispose()
     {
-        foreach (ClusterNode node in All) node.Dispose();
+        foreach (ClusterNode node in All)
+            node.Dispose();
     }
 
     private static void EnsureReady(ClusterNode node, TimeSpan? timeout = null)
     {
         TimeSpan limit = timeout ?? DefaultTimeout;
-        if (!node.WaitUntilReady(limit)) throw new IOException($"Node {node.Id} was not ready within {limit.TotalSeconds} s; see {node.LogFile}.");
+        if (!node.WaitUntilReady(limit))
+            throw new IOException($"Node {node.Id} was not ready within {limit.TotalSeconds} s; see {node.LogFile}.");
     }
 }

@@ -45,7 +45,8 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < timeout && IsRunning)
         {
-            if (TryGet("/healthz/ready", out _)) return true;
+            if (TryGet("/healthz/ready", out _))
+                return true;
             Thread.Sleep(PollInterval);
         }
 
@@ -55,14 +56,21 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
     /// <summary>Returns the node's view of the cluster, or null if the node does not respond.</summary>
     public ClusterView? Cluster()
     {
-        if (!TryGet("/v1/cluster", out byte[] body)) return null;
+        if (!TryGet("/v1/cluster", out byte[] body))
+            return null;
         using JsonDocument document = JsonDocument.Parse(body);
         JsonElement shard = document.RootElement.GetProperty("shards")[0];
         JsonElement leader = shard.GetProperty("leader");
         long last = shard.GetProperty("lastIndex").GetInt64();
-        bool isCaughtUp = shard.GetProperty("role").GetString() == "leader" && shard.GetProperty("commitIndex").GetInt64() == last
-            && shard.GetProperty("members").EnumerateArray().All(member =>
-                member.GetProperty("reachable").GetBoolean() && member.GetProperty("matchIndex").GetInt64() == last);
+        bool isCaughtUp =
+            shard.GetProperty("role").GetString() == "leader"
+            && shard.GetProperty("commitIndex").GetInt64() == last
+            && shard
+                .GetProperty("members")
+                .EnumerateArray()
+                .All(member =>
+                    member.GetProperty("reachable").GetBoolean() && member.GetProperty("matchIndex").GetInt64() == last
+                );
         return new ClusterView(leader.ValueKind == JsonValueKind.Number ? leader.GetInt32() : 0, isCaughtUp);
     }
 
@@ -71,17 +79,23 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
     /// </summary>
     public (long Last, long Applied, string Hash)? State()
     {
-        if (!TryGet("/v1/cluster", out byte[] body)) return null;
+        if (!TryGet("/v1/cluster", out byte[] body))
+            return null;
         using JsonDocument document = JsonDocument.Parse(body);
         JsonElement shard = document.RootElement.GetProperty("shards")[0];
         JsonElement hash = shard.GetProperty("stateHash");
-        return (shard.GetProperty("lastIndex").GetInt64(), hash.GetProperty("index").GetInt64(), hash.GetProperty("hash").GetString()!);
+        return (
+            shard.GetProperty("lastIndex").GetInt64(),
+            hash.GetProperty("index").GetInt64(),
+            hash.GetProperty("hash").GetString()!
+        );
     }
 
     /// <summary>Returns the number of jobs of a queue in the given states, or null if the request fails.</summary>
     public long? CountJobs(string queue, params string[] states)
     {
-        if (!TryGet($"/v1/queues/{queue}", out byte[] body)) return null;
+        if (!TryGet($"/v1/queues/{queue}", out byte[] body))
+            return null;
         using JsonDocument document = JsonDocument.Parse(body);
         JsonElement counts = document.RootElement.GetProperty("counts");
         return states.Sum(state => counts.GetProperty(state).GetInt64());

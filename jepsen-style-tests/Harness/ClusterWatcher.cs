@@ -58,9 +58,15 @@ internal sealed class ClusterWatcher
         foreach (JsonElement shard in document.RootElement.GetProperty("shards").EnumerateArray())
         {
             var id = new ShardId(shard.GetProperty("id").GetUInt16());
-            if (shard.GetProperty("role").GetString() == "leader") raft.OnElected(id, shard.GetProperty("term").GetInt64(), node);
-            if (!shard.TryGetProperty("stateHash", out JsonElement hash)) continue;
-            ulong state = ulong.Parse(hash.GetProperty("hash").GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+            if (shard.GetProperty("role").GetString() == "leader")
+                raft.OnElected(id, shard.GetProperty("term").GetInt64(), node);
+            if (!shard.TryGetProperty("stateHash", out JsonElement hash))
+                continue;
+            ulong state = ulong.Parse(
+                hash.GetProperty("hash").GetString()!,
+                NumberStyles.HexNumber,
+                CultureInfo.InvariantCulture
+            );
             raft.OnApplied(id, node, hash.GetProperty("index").GetInt64(), state);
             hashes++;
         }
@@ -72,18 +78,21 @@ internal sealed class ClusterWatcher
     {
         while (!_stopping)
         {
-            if (_restartsExitedNodes) RestartExitedNodes();
+            if (_restartsExitedNodes)
+                RestartExitedNodes();
             // Request the hash at an index that one of the nodes has already applied. A node that lags behind that index returns
             // no hash.
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/cluster?hashAt={_index}");
             int reported = 0;
             foreach (ClusterNode node in _nodes)
             {
-                if (node.TryGet(path, out byte[] body)) reported += Check(body);
+                if (node.TryGet(path, out byte[] body))
+                    reported += Check(body);
             }
 
             Compared += Math.Max(0, reported - 1);
-            if (_nodes.Select(node => node.State()).FirstOrDefault(state => state is not null) is { } next) _index = next.Applied;
+            if (_nodes.Select(node => node.State()).FirstOrDefault(state => state is not null) is { } next)
+                _index = next.Applied;
             Thread.Sleep(PollInterval);
         }
     }

@@ -17,30 +17,59 @@ internal static class Evidence
     {
         var record = new RunRecord(history);
         IReadOnlyList<Operation> calls = history.Operations;
-        var created = history.Ok(OperationKind.Enqueue).Where(call => !call.Replayed)
-            .SelectMany(call => call.Jobs.Where(asked => asked.Created).Select(asked => (call.Queue, Asked: asked))).ToList();
-        var reads = calls.Where(call => call is { Kind: OperationKind.Read, Found: not null }).GroupBy(read => read.Job!.Value).ToList();
+        var created = history
+            .Ok(OperationKind.Enqueue)
+            .Where(call => !call.Replayed)
+            .SelectMany(call => call.Jobs.Where(asked => asked.Created).Select(asked => (call.Queue, Asked: asked)))
+            .ToList();
+        var reads = calls
+            .Where(call => call is { Kind: OperationKind.Read, Found: not null })
+            .GroupBy(read => read.Job!.Value)
+            .ToList();
         return
         [
             ("P1 accepted jobs", created.Count),
             ("P2 jobs leased again", record.GrantsByJob.Count(grants => grants.Count() > 1)),
             ("P3 acks", calls.Count(call => call is { Kind: OperationKind.Ack, TokenAccepted: true })),
-            ("P4 unique keys held again", created.Where(pair => pair.Asked.UniqueKey is not null).GroupBy(pair => (pair.Queue, pair.Asked.UniqueKey)).Count(key => key.Count() > 1)),
-            ("P5 delayed jobs leased", created.Count(pair => pair.Asked.DelayMs > 0 && record.GrantsByJob[pair.Asked.Job!.Value with { Slot = 0 }].Any())),
+            (
+                "P4 unique keys held again",
+                created
+                    .Where(pair => pair.Asked.UniqueKey is not null)
+                    .GroupBy(pair => (pair.Queue, pair.Asked.UniqueKey))
+                    .Count(key => key.Count() > 1)
+            ),
+            (
+                "P5 delayed jobs leased",
+                created.Count(pair => pair.Asked.DelayMs > 0 && record.GrantsByJob[pair.Asked.Job!.Value with { Slot = 0 }].Any())
+            ),
             ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Answer is not null))),
-            ("P6 listings with several pages", calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })),
-            ("P8 jobs read in several versions", reads.Count(job => job.Select(read => read.Found!.Version).Distinct().Count() > 1)),
+            (
+                "P6 listings with several pages",
+                calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })
+            ),
+            (
+                "P8 jobs read in several versions",
+                reads.Count(job => job.Select(read => read.Found!.Version).Distinct().Count() > 1)
+            ),
             ("P9 replays", calls.Count(call => call.Replayed)),
             ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
-            ("P11 calls that finished work while new work was rejected", calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && WasNodeFull(calls, call))),
+            (
+                "P11 calls that finished work while new work was rejected",
+                calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && WasNodeFull(calls, call))
+            ),
         ];
     }
 
     private static bool WasNodeFull(IReadOnlyList<Operation> calls, Operation finishing)
     {
-        bool Refused(long fromNs, long toNs) => calls.Any(call =>
-            call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" } && call.Node == finishing.Node
-            && call.ReturnedNs >= fromNs && call.ReturnedNs <= toNs);
-        return Refused(finishing.InvokedNs - StillFullNs, finishing.InvokedNs) && Refused(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
+        bool Refused(long fromNs, long toNs) =>
+            calls.Any(call =>
+                call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" }
+                && call.Node == finishing.Node
+                && call.ReturnedNs >= fromNs
+                && call.ReturnedNs <= toNs
+            );
+        return Refused(finishing.InvokedNs - StillFullNs, finishing.InvokedNs)
+            && Refused(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
     }
 }

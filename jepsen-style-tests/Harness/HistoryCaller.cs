@@ -24,27 +24,44 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
 
     public Operation Enqueue(ClusterNode node, string queue, RequestedJob asked, string? key)
     {
-        string unique = asked.UniqueKey is null ? "" : $$""","unique":{"key":"{{asked.UniqueKey}}","until":"{{Lower(asked.Until)}}","onConflict":"{{Lower(asked.OnConflict)}}"}""";
+        string unique = asked.UniqueKey is null
+            ? ""
+            : $$""","unique":{"key":"{{asked.UniqueKey}}","until":"{{Lower(asked.Until)}}","onConflict":"{{Lower(asked.OnConflict)}}"}""";
         string delay = asked.DelayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"delayMs\":{ms}") : "";
-        string retry = asked.Retry is not { } policy ? "" : string.Create(
-            CultureInfo.InvariantCulture, $$""","retry":{"backoff":"{{Lower(policy.Backoff)}}","baseMs":{{policy.BaseMs}},"maxMs":{{policy.MaxMs}},"jitter":{{policy.JitterPpm / 1e6}}}""");
+        string retry = asked.Retry is not { } policy
+            ? ""
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $$""","retry":{"backoff":"{{Lower(policy.Backoff)}}","baseMs":{{policy.BaseMs}},"maxMs":{{policy.MaxMs}},"jitter":{{policy.JitterPpm / 1e6}}}"""
+            );
         string body = $"{{\"payload\":{asked.Payload}{unique}{delay}{retry}}}";
         // The trace context is stored in the job's headers but is not part of the body that an idempotency key covers.
         string trace = string.Create(CultureInfo.InvariantCulture, $"00-{client:x32}-{++_calls:x16}-01");
-        return Call(node, "POST", $"/v1/queues/{queue}/jobs", body, history.Begin((id, ns) => new Operation
-        {
-            Id = id,
-            Client = client,
-            Node = node.Id,
-            Kind = OperationKind.Enqueue,
-            Shard = default,
-            InvokedNs = ns,
-            Queue = queue,
-            IdempotencyKey = key,
-            KeyBody = key is null ? null : body,
-            Jobs = [asked],
-            Mark = trace,
-        }), key, trace);
+        return Call(
+            node,
+            "POST",
+            $"/v1/queues/{queue}/jobs",
+            body,
+            history.Begin(
+                (id, ns) =>
+                    new Operation
+                    {
+                        Id = id,
+                        Client = client,
+                        Node = node.Id,
+                        Kind = OperationKind.Enqueue,
+                        Shard = default,
+                        InvokedNs = ns,
+                        Queue = queue,
+                        IdempotencyKey = key,
+                        KeyBody = key is null ? null : body,
+                        Jobs = [asked],
+                        Mark = trace,
+                    }
+            ),
+            key,
+            trace
+        );
     }
 
     public Operation Lease(ClusterNode node, string queue, int maxJobs, long leaseMs, long waitMs)
@@ -52,21 +69,32 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         // The worker name is unique to this request, so it identifies the request's grants in the log.
         string worker = string.Create(CultureInfo.InvariantCulture, $"w{client}-{++_calls}");
         string body = string.Create(
-            CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{maxJobs}},"leaseMs":{{leaseMs}},"waitMs":{{waitMs}},"worker":"{{worker}}"}""");
-        return Call(node, "POST", "/v1/leases", body, history.Begin((id, ns) => new Operation
-        {
-            Id = id,
-            Client = client,
-            Node = node.Id,
-            Kind = OperationKind.Lease,
-            Shard = default,
-            InvokedNs = ns,
-            Queue = queue,
-            Queues = [queue],
-            DelayMs = leaseMs,
-            WaitMs = waitMs,
-            Worker = worker,
-        }));
+            CultureInfo.InvariantCulture,
+            $$"""{"queues":["{{queue}}"],"maxJobs":{{maxJobs}},"leaseMs":{{leaseMs}},"waitMs":{{waitMs}},"worker":"{{worker}}"}"""
+        );
+        return Call(
+            node,
+            "POST",
+            "/v1/leases",
+            body,
+            history.Begin(
+                (id, ns) =>
+                    new Operation
+                    {
+                        Id = id,
+                        Client = client,
+                        Node = node.Id,
+                        Kind = OperationKind.Lease,
+                        Shard = default,
+                        InvokedNs = ns,
+                        Queue = queue,
+                        Queues = [queue],
+                        DelayMs = leaseMs,
+                        WaitMs = waitMs,
+                        Worker = worker,
+                    }
+            )
+        );
     }
 
     /// <summary>
@@ -79,28 +107,45 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         string verb = Lower(kind);
         string name = kind == OperationKind.Extend ? "leaseMs" : "delayMs";
         string delay = delayMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $",\"{name}\":{ms}") : "";
-        string? mark = TextFieldName(kind) is null ? null : string.Create(CultureInfo.InvariantCulture, $"\"t{client}-{++_calls}\"");
+        string? mark = TextFieldName(kind) is null
+            ? null
+            : string.Create(CultureInfo.InvariantCulture, $"\"t{client}-{++_calls}\"");
         string text = mark is null ? "" : $",\"{TextFieldName(kind)}\":{mark}";
         string body = $"{{\"{verb}s\":[{{\"token\":\"{token}\"{delay}{text}}}]}}";
-        return Call(node, "POST", $"/v1/leases/{verb}", body, history.Begin((id, ns) => new Operation
-        {
-            Id = id,
-            Client = client,
-            Node = node.Id,
-            Kind = kind,
-            Shard = default,
-            InvokedNs = ns,
-            Queue = grant.Queue,
-            Job = grant.Job,
-            Fence = grant.Fence,
-            DelayMs = delayMs,
-            // The error of a nack is a plain string; results and progress are JSON.
-            Mark = kind == OperationKind.Nack ? mark?.Trim('"') : mark,
-        }));
+        return Call(
+            node,
+            "POST",
+            $"/v1/leases/{verb}",
+            body,
+            history.Begin(
+                (id, ns) =>
+                    new Operation
+                    {
+                        Id = id,
+                        Client = client,
+                        Node = node.Id,
+                        Kind = kind,
+                        Shard = default,
+                        InvokedNs = ns,
+                        Queue = grant.Queue,
+                        Job = grant.Job,
+                        Fence = grant.Fence,
+                        DelayMs = delayMs,
+                        // The error of a nack is a plain string; results and progress are JSON.
+                        Mark = kind == OperationKind.Nack ? mark?.Trim('"') : mark,
+                    }
+            )
+        );
     }
 
     public Operation Cancel(ClusterNode node, JobId job) =>
-        Call(node, "DELETE", $"/v1/jobs/{job}", "", history.Begin((id, ns) => JobOperation(id, ns, OperationKind.Cancel, node, job)));
+        Call(
+            node,
+            "DELETE",
+            $"/v1/jobs/{job}",
+            "",
+            history.Begin((id, ns) => JobOperation(id, ns, OperationKind.Cancel, node, job))
+        );
 
     public Operation Read(ClusterNode node, JobId job, bool stale)
     {
@@ -120,27 +165,32 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         do
         {
             ClusterNode node = nodes[_calls++ % nodes.Count];
-            Operation page = history.Begin((id, ns) => new Operation
-            {
-                Id = id,
-                Client = client,
-                Node = node.Id,
-                Kind = OperationKind.ListQueues,
-                Shard = default,
-                InvokedNs = ns,
-                Limit = limit,
-                FirstPage = first?.Id ?? 0,
-                After = last?.Names[^1],
-            });
-            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/queues?limit={limit}{(cursor is null ? "" : $"&cursor={cursor}")}");
+            Operation page = history.Begin(
+                (id, ns) =>
+                    new Operation
+                    {
+                        Id = id,
+                        Client = client,
+                        Node = node.Id,
+                        Kind = OperationKind.ListQueues,
+                        Shard = default,
+                        InvokedNs = ns,
+                        Limit = limit,
+                        FirstPage = first?.Id ?? 0,
+                        After = last?.Names[^1],
+                    }
+            );
+            string path = string.Create(
+                CultureInfo.InvariantCulture,
+                $"/v1/queues?limit={limit}{(cursor is null ? "" : $"&cursor={cursor}")}"
+            );
             RecordedResponse response = Exchange(node, HttpSocket.Request(node.Address, "GET", path, null, []));
             HttpHistory.Record(page, response);
             history.Ended(page);
             cursor = page.End == OperationEnd.Applied ? HttpHistory.Next(response) : null;
             first ??= page;
             last = page;
-        }
-        while (cursor is not null);
+        } while (cursor is not null);
     }
 
     /// <summary>
@@ -159,8 +209,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
                 read = Read(node, job, stale: true);
             }
 
-            if (read.End != OperationEnd.Applied) throw new IOException($"Could not read job {job} from node {node.Id}: {read.Refusal}");
-            if (read.Found is { } snapshot) found.Add(job with { Slot = 0 }, snapshot);
+            if (read.End != OperationEnd.Applied)
+                throw new IOException($"Could not read job {job} from node {node.Id}: {read.Refusal}");
+            if (read.Found is { } snapshot)
+                found.Add(job with { Slot = 0 }, snapshot);
         }
 
         return found;
@@ -168,23 +220,33 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
 
     public void Dispose()
     {
-        foreach (HttpSocket socket in _sockets.Values) socket.Dispose();
+        foreach (HttpSocket socket in _sockets.Values)
+            socket.Dispose();
         _sockets.Clear();
     }
 
-    private Operation JobOperation(int id, long ns, OperationKind kind, ClusterNode node, JobId job, bool stale = false) => new()
-    {
-        Id = id,
-        Client = client,
-        Node = node.Id,
-        Kind = kind,
-        Shard = job.Shard,
-        InvokedNs = ns,
-        Job = job,
-        Stale = stale,
-    };
+    private Operation JobOperation(int id, long ns, OperationKind kind, ClusterNode node, JobId job, bool stale = false) =>
+        new()
+        {
+            Id = id,
+            Client = client,
+            Node = node.Id,
+            Kind = kind,
+            Shard = job.Shard,
+            InvokedNs = ns,
+            Job = job,
+            Stale = stale,
+        };
 
-    private Operation Call(ClusterNode node, string method, string path, string body, Operation call, string? key = null, string? trace = null)
+    private Operation Call(
+        ClusterNode node,
+        string method,
+        string path,
+        string body,
+        Operation call,
+        string? key = null,
+        string? trace = null
+    )
     {
         byte[] request = HttpSocket.Request(node.Address, method, path, null, Encoding.UTF8.GetBytes(body), key, trace);
         HttpHistory.Record(call, Exchange(node, request));
@@ -196,26 +258,29 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
     {
         try
         {
-            if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket)) _sockets[node.Id] = socket = new HttpSocket(node.Address, timeout);
+            if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket))
+                _sockets[node.Id] = socket = new HttpSocket(node.Address, timeout);
             int status = socket.Exchange(request);
             return RecordedResponse.Read(status, socket.Head, socket.Body);
         }
         catch (Exception exception) when (exception is SocketException or IOException)
         {
-            if (_sockets.Remove(node.Id, out HttpSocket? broken)) broken.Dispose();
+            if (_sockets.Remove(node.Id, out HttpSocket? broken))
+                broken.Dispose();
             Thread.Sleep(Pause);
             return RecordedResponse.None;
         }
     }
 
     /// <summary>Returns the name of the free-text field of a call on a lease, or null if it has none.</summary>
-    private static string? TextFieldName(OperationKind kind) => kind switch
-    {
-        OperationKind.Ack => "result",
-        OperationKind.Nack => "error",
-        OperationKind.Extend => "progress",
-        _ => null,
-    };
+    private static string? TextFieldName(OperationKind kind) =>
+        kind switch
+        {
+            OperationKind.Ack => "result",
+            OperationKind.Nack => "error",
+            OperationKind.Extend => "progress",
+            _ => null,
+        };
 
     private static string Lower<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();

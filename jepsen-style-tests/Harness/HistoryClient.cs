@@ -58,18 +58,25 @@ internal sealed class HistoryClient
     {
         _stopping = true;
         _thread.Join();
-        if (_failure is not null) throw new InvalidOperationException($"client {_number}: {_failure.Message}", _failure);
+        if (_failure is not null)
+            throw new InvalidOperationException($"client {_number}: {_failure.Message}", _failure);
     }
 
     private void Run()
     {
-        using var caller = new HistoryCaller(_number, _history, _number % 2 == 0 && !_onlyReads ? RequestTimeout : TimeSpan.FromMilliseconds(ShortTimeoutMs));
+        using var caller = new HistoryCaller(
+            _number,
+            _history,
+            _number % 2 == 0 && !_onlyReads ? RequestTimeout : TimeSpan.FromMilliseconds(ShortTimeoutMs)
+        );
         try
         {
             while (!_stopping)
             {
-                if (!_onlyReads) Step(caller);
-                else if (_history.LastChangedJob is { } job) caller.Read(Node(), job, stale: false);
+                if (!_onlyReads)
+                    Step(caller);
+                else if (_history.LastChangedJob is { } job)
+                    caller.Read(Node(), job, stale: false);
                 Thread.Sleep(_random.Next(MaxThinkMs));
             }
         }
@@ -82,11 +89,16 @@ internal sealed class HistoryClient
     private void Step(HistoryCaller caller)
     {
         int at = _random.Next(100);
-        if (at < 48 || _known.Count == 0) Enqueue(caller);
-        else if (at < 85) Work(caller);
-        else if (at < 95) caller.Read(Node(), RandomKnownJob(), stale: OneIn(4));
-        else if (at < 97) caller.ListQueues(_nodes, QueuePageSize);
-        else caller.Cancel(Node(), RandomKnownJob());
+        if (at < 48 || _known.Count == 0)
+            Enqueue(caller);
+        else if (at < 85)
+            Work(caller);
+        else if (at < 95)
+            caller.Read(Node(), RandomKnownJob(), stale: OneIn(4));
+        else if (at < 97)
+            caller.ListQueues(_nodes, QueuePageSize);
+        else
+            caller.Cancel(Node(), RandomKnownJob());
     }
 
     /// <summary>
@@ -115,9 +127,12 @@ internal sealed class HistoryClient
                     DelayMs = delayMs,
                     Retry = Retry,
                 },
-                key);
-            if (call.Jobs[0].Job is { } job) AddKnown(job);
-            if (call.End == OperationEnd.Applied || key is null || _stopping) return;
+                key
+            );
+            if (call.Jobs[0].Job is { } job)
+                AddKnown(job);
+            if (call.End == OperationEnd.Applied || key is null || _stopping)
+                return;
         }
     }
 
@@ -125,17 +140,28 @@ internal sealed class HistoryClient
     private void Work(HistoryCaller caller)
     {
         Operation lease = caller.Lease(
-            Node(), Queues[_random.Next(Queues.Count)], 1 + _random.Next(4), leaseMs: 400 + _random.Next(2_000), waitMs: OneIn(2) ? 0 : _random.Next(300));
+            Node(),
+            Queues[_random.Next(Queues.Count)],
+            1 + _random.Next(4),
+            leaseMs: 400 + _random.Next(2_000),
+            waitMs: OneIn(2) ? 0 : _random.Next(300)
+        );
         foreach (Grant grant in lease.Grants)
         {
             AddKnown(grant.Job);
             int at = _random.Next(100);
-            if (at < 10) continue;
-            if (at < 22) caller.OnLease(Node(), OperationKind.Extend, grant, 500 + _random.Next(1_500));
-            if (at >= 90) caller.OnLease(Node(), OperationKind.Nack, grant, _random.Next(600));
-            else if (at >= 86) caller.OnLease(Node(), OperationKind.Release, grant, null);
-            else if (at >= 82) caller.OnLease(Node(), OperationKind.Reschedule, grant, _random.Next(600));
-            else Ack(caller, grant);
+            if (at < 10)
+                continue;
+            if (at < 22)
+                caller.OnLease(Node(), OperationKind.Extend, grant, 500 + _random.Next(1_500));
+            if (at >= 90)
+                caller.OnLease(Node(), OperationKind.Nack, grant, _random.Next(600));
+            else if (at >= 86)
+                caller.OnLease(Node(), OperationKind.Release, grant, null);
+            else if (at >= 82)
+                caller.OnLease(Node(), OperationKind.Reschedule, grant, _random.Next(600));
+            else
+                Ack(caller, grant);
         }
     }
 
@@ -144,14 +170,17 @@ internal sealed class HistoryClient
     {
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            if (caller.OnLease(Node(), OperationKind.Ack, grant, null).End == OperationEnd.Applied || _stopping) return;
+            if (caller.OnLease(Node(), OperationKind.Ack, grant, null).End == OperationEnd.Applied || _stopping)
+                return;
         }
     }
 
     private void AddKnown(JobId job)
     {
-        if (_known.Count < MaxKnownJobs) _known.Add(job);
-        else _known[_random.Next(MaxKnownJobs)] = job;
+        if (_known.Count < MaxKnownJobs)
+            _known.Add(job);
+        else
+            _known[_random.Next(MaxKnownJobs)] = job;
     }
 
     private JobId RandomKnownJob() => _known[_random.Next(_known.Count)];

@@ -21,7 +21,8 @@ internal static class HistoryVerifier
         IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
         long? healedNs,
         IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> logs,
-        ulong? stateHash = null)
+        ulong? stateHash = null
+    )
     {
         var found = new List<(string, string?)>();
         GroundTruth? truth = null;
@@ -32,14 +33,40 @@ internal static class HistoryVerifier
             string? lost = Try(() => CheckResponsesAreInLog(history, log.Count));
             found.Add(("P1", lost));
             // Responses beyond the end of the log cannot be compared with the model.
-            if (lost is null) found.Add(("P10", Try(() => truth = GroundTruth.Replay(history, [[.. log.Select(entry => entry.Bytes)]]))));
-            if (truth is not null && stateHash is { } hash) found.Add(("P10", Try(() => CheckState(truth, hash))));
+            if (lost is null)
+                found.Add(
+                    (
+                        "P10",
+                        Try(() =>
+                            truth = GroundTruth.Replay(
+                                history,
+                                [
+                                    [.. log.Select(entry => entry.Bytes)],
+                                ]
+                            )
+                        )
+                    )
+                );
+            if (truth is not null && stateHash is { } hash)
+                found.Add(("P10", Try(() => CheckState(truth, hash))));
         }
 
-        var record = new RunRecord(history) { FinalJobs = finalJobs, HealedNs = healedNs, RecoveryNs = RecoveryNs, Truth = truth };
+        var record = new RunRecord(history)
+        {
+            FinalJobs = finalJobs,
+            HealedNs = healedNs,
+            RecoveryNs = RecoveryNs,
+            Truth = truth,
+        };
         found.AddRange(Verdicts.Of(record));
         // Before the last fault ended, any node may have died before it could revoke a lease.
-        if (truth is not null) found.Add(("P2", Try(() => DefiniteChecker.Check(record, grant => healedNs is null || MayExpire(grant.Call!, healedNs.Value)))));
+        if (truth is not null)
+            found.Add(
+                (
+                    "P2",
+                    Try(() => DefiniteChecker.Check(record, grant => healedNs is null || MayExpire(grant.Call!, healedNs.Value)))
+                )
+            );
         return found;
     }
 
@@ -49,13 +76,16 @@ internal static class HistoryVerifier
         var ids = new HashSet<JobId>();
         foreach (Operation call in calls)
         {
-            if (call.Job is { } job) ids.Add(job);
+            if (call.Job is { } job)
+                ids.Add(job);
             foreach (RequestedJob asked in call.Jobs)
             {
-                if (asked.Job is { } named) ids.Add(named);
+                if (asked.Job is { } named)
+                    ids.Add(named);
             }
 
-            foreach (Grant grant in call.Grants) ids.Add(grant.Job);
+            foreach (Grant grant in call.Grants)
+                ids.Add(grant.Job);
         }
 
         return ids;
@@ -74,14 +104,21 @@ internal static class HistoryVerifier
         var raft = new RaftChecker();
         foreach ((int node, IReadOnlyList<LogEntry> entries) in logs)
         {
-            foreach (LogEntry entry in entries) raft.OnCommitted(default, new NodeId(node), entry.Index.Value, Crc32C.Compute(entry.Bytes.Span));
-            Require.That(entries.Count == logs.Values.First().Count, $"P10: node {node} has {entries.Count} entries, others {logs.Values.First().Count}");
+            foreach (LogEntry entry in entries)
+                raft.OnCommitted(default, new NodeId(node), entry.Index.Value, Crc32C.Compute(entry.Bytes.Span));
+            Require.That(
+                entries.Count == logs.Values.First().Count,
+                $"P10: node {node} has {entries.Count} entries, others {logs.Values.First().Count}"
+            );
         }
     }
 
     /// <summary>Checks that the nodes' state equals the state produced by replaying their log.</summary>
-    private static void CheckState(GroundTruth truth, ulong hash) => Require.That(
-        truth.Shards[0].StateHash == hash, $"P10: the nodes' state hashes to {hash:x16}, but the replayed log hashes to {truth.Shards[0].StateHash:x16}");
+    private static void CheckState(GroundTruth truth, ulong hash) =>
+        Require.That(
+            truth.Shards[0].StateHash == hash,
+            $"P10: the nodes' state hashes to {hash:x16}, but the replayed log hashes to {truth.Shards[0].StateHash:x16}"
+        );
 
     private static string? Try(Action check)
     {

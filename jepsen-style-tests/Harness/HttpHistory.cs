@@ -17,13 +17,17 @@ internal static class HttpHistory
 
     public static void Record(Operation call, RecordedResponse response)
     {
-        if (response.Status == 0 || response.Status is >= 500 and not Unavailable || Parse(response.Body) is not { } document) return;
+        if (response.Status == 0 || response.Status is >= 500 and not Unavailable || Parse(response.Body) is not { } document)
+            return;
         using (document)
         {
             JsonElement root = document.RootElement;
-            if (response.Position is { } position) (call.Shard, call.Index) = position;
-            if (response.Status is 200 or 201) RecordSuccess(call, response, root);
-            else RecordRejection(call, response, root);
+            if (response.Position is { } position)
+                (call.Shard, call.Index) = position;
+            if (response.Status is 200 or 201)
+                RecordSuccess(call, response, root);
+            else
+                RecordRejection(call, response, root);
         }
     }
 
@@ -38,7 +42,8 @@ internal static class HttpHistory
     {
         // An empty response without an index, as sent by a node that is stopping, cannot be checked against the log.
         bool isEmptyLease = call.Kind == OperationKind.Lease && root.GetProperty("jobs").GetArrayLength() == 0;
-        if (isEmptyLease && response.Position is null) return;
+        if (isEmptyLease && response.Position is null)
+            return;
         call.End = OperationEnd.Applied;
         call.Code = isEmptyLease ? ResultCode.Empty : ResultCode.Ok;
         call.Replayed = response.Replayed;
@@ -58,7 +63,10 @@ internal static class HttpHistory
                 call.Answer = HttpJob.AllFields(root).ToString();
                 break;
             case OperationKind.ListQueues:
-                call.Names = [.. root.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("name").GetString()!)];
+                call.Names =
+                [
+                    .. root.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("name").GetString()!),
+                ];
                 break;
             case var _ when call.IsOnLease:
                 RecordToken(call, root.GetProperty("results")[0]);
@@ -74,7 +82,8 @@ internal static class HttpHistory
     /// </summary>
     private static void RecordRejection(Operation call, RecordedResponse response, JsonElement root)
     {
-        if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("code", out JsonElement named)) return;
+        if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("code", out JsonElement named))
+            return;
         string code = named.GetString()!;
         call.End = response.Position is null ? OperationEnd.NotApplied : OperationEnd.Applied;
         call.Code = code switch
@@ -91,8 +100,10 @@ internal static class HttpHistory
             _ => ResultCode.InvalidCommand,
         };
         call.Refusal = response.Position is null ? RejectionName(code) : call.Code.ToString();
-        if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound) call.Answer = "";
-        if (call.Code != ResultCode.UniqueConflict) return;
+        if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound)
+            call.Answer = "";
+        if (call.Code != ResultCode.UniqueConflict)
+            return;
         ulong? holder = root.TryGetProperty("jobId", out _) ? HttpJob.Id(root, "jobId").Sequence : null;
         call.Answer = ResponseText(call, $"0 {call.Code} {holder}");
     }
@@ -101,7 +112,9 @@ internal static class HttpHistory
     /// Converts an error code to the simulator's name for the rejection: <c>no_leader</c> becomes <c>NoLeader</c>.
     /// </summary>
     private static string RejectionName(string code) =>
-        string.Concat(code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(part => char.ToUpperInvariant(part[0]) + part[1..]));
+        string.Concat(
+            code.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(part => char.ToUpperInvariant(part[0]) + part[1..])
+        );
 
     private static string ResponseText(Operation call, params IEnumerable<string> rows) =>
         ResultText.Head(call.Code, call.Replayed, call.Index.Value) + string.Concat(rows.Select(row => "\n  " + row));
@@ -110,7 +123,8 @@ internal static class HttpHistory
     {
         asked.Job = HttpJob.Id(job);
         asked.Created = !job.TryGetProperty("duplicate", out _);
-        if (job.TryGetProperty("replaced", out JsonElement replaced)) asked.Replaced = replaced.GetBoolean();
+        if (job.TryGetProperty("replaced", out JsonElement replaced))
+            asked.Replaced = replaced.GetBoolean();
     }
 
     /// <summary>The response contains neither the payload nor its kind, but these clients always send JSON.</summary>
@@ -123,7 +137,8 @@ internal static class HttpHistory
     private static string GrantRow(Operation call, JsonElement job)
     {
         JsonElement lease = job.GetProperty("lease");
-        return $"{lease.GetProperty("fence").GetUInt64()} {HttpJob.Time(lease, "expiresAt")} {lease.GetProperty("remainingMs").GetInt64()} {HttpJob.AllFields(job, call.Worker)}";
+        return $"{lease.GetProperty("fence").GetUInt64()} {HttpJob.Time(lease, "expiresAt")} "
+            + $"{lease.GetProperty("remainingMs").GetInt64()} {HttpJob.AllFields(job, call.Worker)}";
     }
 
     private static void RecordToken(Operation call, JsonElement row)
@@ -132,7 +147,8 @@ internal static class HttpHistory
         {
             case "ok":
                 call.Status = TokenStatus.Ok;
-                if (call.Kind == OperationKind.Extend) call.ExpiresAtMs = HttpJob.Time(row, "expiresAt");
+                if (call.Kind == OperationKind.Extend)
+                    call.ExpiresAtMs = HttpJob.Time(row, "expiresAt");
                 break;
             case "lease_lost":
                 call.Status = TokenStatus.LeaseLost;
@@ -145,14 +161,19 @@ internal static class HttpHistory
                 return;
         }
 
-        call.Answer = ResponseText(call, call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString());
+        call.Answer = ResponseText(
+            call,
+            call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString()
+        );
     }
 
-    private static ExtendRow Extended(Operation call, JsonElement row) => new(
-        call.Status,
-        call.ExpiresAtMs,
-        row.TryGetProperty("remainingMs", out JsonElement remaining) ? remaining.GetInt64() : 0,
-        row.TryGetProperty("cancelRequested", out JsonElement requested) && requested.GetBoolean());
+    private static ExtendRow Extended(Operation call, JsonElement row) =>
+        new(
+            call.Status,
+            call.ExpiresAtMs,
+            row.TryGetProperty("remainingMs", out JsonElement remaining) ? remaining.GetInt64() : 0,
+            row.TryGetProperty("cancelRequested", out JsonElement requested) && requested.GetBoolean()
+        );
 
     private static JsonDocument? Parse(ReadOnlyMemory<byte> body)
     {

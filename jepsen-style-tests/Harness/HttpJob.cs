@@ -58,15 +58,21 @@ internal static class HttpJob
         return Snapshot(document.RootElement);
     }
 
-    public static JobSnapshot Snapshot(JsonElement job) => new(
-        State(job),
-        Reason(job),
-        job.GetProperty("version").GetInt64(),
-        Payload(job).Text ?? "",
-        job.GetProperty("attempt").GetInt64(),
-        Time(job, "runAt"),
-        TimeIfAny(job, "finishedAt"),
-        [.. job.GetProperty("attempts").EnumerateArray().Select(attempt => new SeenAttempt(Text(attempt, "worker") ?? "", Outcome(attempt)))]);
+    public static JobSnapshot Snapshot(JsonElement job) =>
+        new(
+            State(job),
+            Reason(job),
+            job.GetProperty("version").GetInt64(),
+            Payload(job).Text ?? "",
+            job.GetProperty("attempt").GetInt64(),
+            Time(job, "runAt"),
+            TimeIfAny(job, "finishedAt"),
+            [
+                .. job.GetProperty("attempts")
+                    .EnumerateArray()
+                    .Select(attempt => new SeenAttempt(Text(attempt, "worker") ?? "", Outcome(attempt))),
+            ]
+        );
 
     /// <summary>Reads a grant from a lease response.</summary>
     public static Grant Grant(JsonElement job, long leaseMs)
@@ -81,7 +87,8 @@ internal static class HttpJob
             job.GetProperty("attempt").GetInt64(),
             job.GetProperty("version").GetInt64(),
             Time(lease, "expiresAt"),
-            leaseMs);
+            leaseMs
+        );
     }
 
     public static JobId Id(JsonElement of, string name = "id") =>
@@ -95,25 +102,33 @@ internal static class HttpJob
 
     private static long? TimeIfAny(JsonElement of, string name) => of.TryGetProperty(name, out _) ? Time(of, name) : null;
 
-    private static string? Text(JsonElement of, string name) => of.TryGetProperty(name, out JsonElement text) ? text.GetString() : null;
+    private static string? Text(JsonElement of, string name) =>
+        of.TryGetProperty(name, out JsonElement text) ? text.GetString() : null;
 
     private static string? Reference(JsonElement of, string name) =>
         of.TryGetProperty(name, out JsonElement job) ? ViewText.Reference(Id(job).Sequence, Text(job, "queue")) : null;
 
-    private static string? Json(JsonElement of, string name) => of.TryGetProperty(name, out JsonElement json) ? json.GetRawText() : null;
+    private static string? Json(JsonElement of, string name) =>
+        of.TryGetProperty(name, out JsonElement json) ? json.GetRawText() : null;
 
     private static string Content(JsonElement job)
     {
         var content = new ModelMap();
         foreach (ContentField field in ContentField.All)
         {
-            if (!job.TryGetProperty(field.Name, out JsonElement value)) continue;
-            content.Set(field.Name, field.Kind switch
-            {
-                ContentKind.Text => value.GetString(),
-                ContentKind.List => value.EnumerateArray().Select(text => text.GetString()!).ToArray(),
-                _ => ModelMap.OfPairs([.. value.EnumerateObject().SelectMany(pair => new[] { pair.Name, pair.Value.GetString()! })]),
-            });
+            if (!job.TryGetProperty(field.Name, out JsonElement value))
+                continue;
+            content.Set(
+                field.Name,
+                field.Kind switch
+                {
+                    ContentKind.Text => value.GetString(),
+                    ContentKind.List => value.EnumerateArray().Select(text => text.GetString()!).ToArray(),
+                    _ => ModelMap.OfPairs([
+                        .. value.EnumerateObject().SelectMany(pair => new[] { pair.Name, pair.Value.GetString()! }),
+                    ]),
+                }
+            );
         }
 
         return PlainContent.Text(content);
@@ -128,15 +143,18 @@ internal static class HttpJob
             : (PayloadKind.None, null);
     }
 
-    private static string Attempt(JsonElement attempt) => ViewText.Attempt(
-        attempt.GetProperty("attempt").GetInt64(),
-        Text(attempt, "worker"),
-        Time(attempt, "startedAt"),
-        TimeIfAny(attempt, "endedAt"),
-        Outcome(attempt),
-        Text(attempt, "error"));
+    private static string Attempt(JsonElement attempt) =>
+        ViewText.Attempt(
+            attempt.GetProperty("attempt").GetInt64(),
+            Text(attempt, "worker"),
+            Time(attempt, "startedAt"),
+            TimeIfAny(attempt, "endedAt"),
+            Outcome(attempt),
+            Text(attempt, "error")
+        );
 
-    private static JobState State(JsonElement job) => Enum.Parse<JobState>(job.GetProperty("state").GetString()!, ignoreCase: true);
+    private static JobState State(JsonElement job) =>
+        Enum.Parse<JobState>(job.GetProperty("state").GetString()!, ignoreCase: true);
 
     private static JobReason Reason(JsonElement job) =>
         Text(job, "reason") is { } reason ? Enum.Parse<JobReason>(reason, ignoreCase: true) : JobReason.None;

@@ -14,11 +14,13 @@ internal static class LogFiles
     {
         using var wal = WriteAheadLog.Open(SystemDisk.Create(), new NoClock(), dataDirectory, new WalOptions());
         IStoredLog log = wal.Log(default);
-        if (log.FirstIndex.Value != 1) return null;
+        if (log.FirstIndex.Value != 1)
+            return null;
         var entries = new List<LogEntry>();
         for (LogIndex next = log.FirstIndex; next <= log.LastIndex; next = entries[^1].Index.Next)
         {
-            if (log.Read(next, log.LastIndex, Batch, entries) == 0) throw new IOException($"Entry {next} of '{dataDirectory}' cannot be read.");
+            if (log.Read(next, log.LastIndex, Batch, entries) == 0)
+                throw new IOException($"Entry {next} of '{dataDirectory}' cannot be read.");
         }
 
         return entries;

@@ -32,7 +32,8 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
         var start = new ProcessStartInfo("/bin/sh") { RedirectStandardInput = true, UseShellExecute = false };
         string inside = Place.NetworkNamespace is { } file ? $"nsenter --net={file} " : "";
         string command = $"exec {inside}\"$@\" >>\"$0\" 2>&1";
-        foreach (string argument in (string[])["-c", command, LogFile, .. Command()]) start.ArgumentList.Add(argument);
+        foreach (string argument in (string[])["-c", command, LogFile, .. Command()])
+            start.ArgumentList.Add(argument);
         _process?.Dispose();
         _process = Process.Start(start)!;
     }
@@ -41,14 +42,17 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 
     public override int WaitForExit()
     {
-        if (!_process!.WaitForExit(TimeSpan.FromSeconds(30))) throw new IOException($"Node {Id} did not exit within 30 s.");
+        if (!_process!.WaitForExit(TimeSpan.FromSeconds(30)))
+            throw new IOException($"Node {Id} did not exit within 30 s.");
         return _process.ExitCode;
     }
 
     public override void Dispose()
     {
-        if (_process is null) return;
-        if (!_process.HasExited) _process.Kill();
+        if (_process is null)
+            return;
+        if (!_process.HasExited)
+            _process.Kill();
         _process.WaitForExit();
         _process.Dispose();
     }
@@ -57,17 +61,23 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
     protected virtual IReadOnlyList<string> Command()
     {
         string config = Path.Combine(directory, $"node{Id}.json");
-        if (!File.Exists(config)) File.WriteAllText(config, Config());
+        if (!File.Exists(config))
+            File.WriteAllText(config, Config());
         return [program, "serve", "--config", config, "--stop-with-input"];
     }
 
     private string Config()
     {
-        IEnumerable<string> members = endpoints.Select((endpoint, index) =>
-            $$"""{ "Id": {{index + 1}}, "Peer": "{{endpoint.Peer}}", "Http": "{{endpoint.Http}}" }""");
+        IEnumerable<string> members = endpoints.Select(
+            (endpoint, index) => $$"""{ "Id": {{index + 1}}, "Peer": "{{endpoint.Peer}}", "Http": "{{endpoint.Http}}" }"""
+        );
         var text = new StringBuilder();
-        text.AppendLine($$"""{ "RaftQueue": { "ClusterId": "processes", {{settings}} "NodeId": {{Id}}, "DataDirectory": "{{DataDirectory}}",""");
-        text.AppendLine($$"""  "Http": "{{Place.Http}}", "Peer": "{{Place.Peer}}", "ClusterSecret": "of these processes alone",""");
+        text.AppendLine(
+            $$"""{ "RaftQueue": { "ClusterId": "processes", {{settings}} "NodeId": {{Id}}, "DataDirectory": "{{DataDirectory}}","""
+        );
+        text.AppendLine(
+            $$"""  "Http": "{{Place.Http}}", "Peer": "{{Place.Peer}}", "ClusterSecret": "of these processes alone","""
+        );
         text.AppendLine($$"""  "Members": [ {{string.Join(", ", members)}} ] } }""");
         return text.ToString();
     }

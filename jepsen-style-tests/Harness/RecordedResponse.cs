@@ -8,7 +8,12 @@ namespace RaftQueue.Harness;
 /// <param name="Status">The status code, or 0 if there was no response.</param>
 /// <param name="Position">The shard and index from <c>RaftQueue-Index</c>; null unless there is exactly one.</param>
 /// <param name="Replayed">Whether the response replays the original outcome of an idempotency key.</param>
-internal sealed record RecordedResponse(int Status, (ShardId Shard, LogIndex Index)? Position, bool Replayed, ReadOnlyMemory<byte> Body)
+internal sealed record RecordedResponse(
+    int Status,
+    (ShardId Shard, LogIndex Index)? Position,
+    bool Replayed,
+    ReadOnlyMemory<byte> Body
+)
 {
     private const string IndexHeader = "RaftQueue-Index";
 
@@ -24,10 +29,13 @@ internal sealed record RecordedResponse(int Status, (ShardId Shard, LogIndex Ind
         foreach (string line in Encoding.ASCII.GetString(head).Split("\r\n"))
         {
             int colon = line.IndexOf(':', StringComparison.Ordinal);
-            if (colon < 0) continue;
+            if (colon < 0)
+                continue;
             string name = line[..colon];
-            if (name.Equals(IndexHeader, StringComparison.OrdinalIgnoreCase)) position = ParsePosition(line[(colon + 1)..].Trim());
-            else if (name.Equals(ReplayedHeader, StringComparison.OrdinalIgnoreCase)) replayed = true;
+            if (name.Equals(IndexHeader, StringComparison.OrdinalIgnoreCase))
+                position = ParsePosition(line[(colon + 1)..].Trim());
+            else if (name.Equals(ReplayedHeader, StringComparison.OrdinalIgnoreCase))
+                replayed = true;
         }
 
         return new RecordedResponse(status, position, replayed, body.ToArray());
@@ -36,10 +44,11 @@ internal sealed record RecordedResponse(int Status, (ShardId Shard, LogIndex Ind
     private static (ShardId, LogIndex)? ParsePosition(string text)
     {
         string[] parts = text.Split(':');
-        return parts.Length == 2
+        return
+            parts.Length == 2
             && ushort.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ushort shard)
             && long.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out long index)
-                ? (new ShardId(shard), new LogIndex(index))
-                : null;
+            ? (new ShardId(shard), new LogIndex(index))
+            : null;
     }
 }

@@ -11,7 +11,9 @@ internal sealed class SharedHistory
 {
     private readonly Lock _gate = new();
     private readonly History _history = new(
-        static () => (long)(Stopwatch.GetTimestamp() * (1_000_000.0 / Stopwatch.Frequency)), static _ => { });
+        static () => (long)(Stopwatch.GetTimestamp() * (1_000_000.0 / Stopwatch.Frequency)),
+        static _ => { }
+    );
 
     private JobId? _changed;
 
@@ -20,7 +22,8 @@ internal sealed class SharedHistory
     {
         get
         {
-            lock (_gate) return _changed;
+            lock (_gate)
+                return _changed;
         }
     }
 
@@ -43,19 +46,22 @@ internal sealed class SharedHistory
         lock (_gate)
         {
             _history.Returned(call);
-            if (call is { Kind: OperationKind.Read } or not { End: OperationEnd.Applied }) return;
+            if (call is { Kind: OperationKind.Read } or not { End: OperationEnd.Applied })
+                return;
             _changed = call.Job ?? (call.Jobs is [{ } asked, ..] ? asked.Job : null) ?? _changed;
         }
     }
 
     public long NowNs()
     {
-        lock (_gate) return _history.NextNs();
+        lock (_gate)
+            return _history.NextNs();
     }
 
     /// <summary>Returns a snapshot of all calls so far.</summary>
     public IReadOnlyList<Operation> Calls()
     {
-        lock (_gate) return [.. _history.Operations];
+        lock (_gate)
+            return [.. _history.Operations];
     }
 }

@@ -12,7 +12,8 @@ internal static partial class Signals
 
     public static void Send(int processId, int signal)
     {
-        if (SendRaw(processId, signal) != 0) throw new IOException($"kill({processId}, {signal}) failed with errno {Marshal.GetLastPInvokeError()}.");
+        if (SendRaw(processId, signal) != 0)
+            throw new IOException($"kill({processId}, {signal}) failed with errno {Marshal.GetLastPInvokeError()}.");
     }
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]

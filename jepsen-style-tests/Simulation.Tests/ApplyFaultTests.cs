@@ -35,14 +35,17 @@ public sealed class ApplyFaultTests
         Hang(cluster, hung, 3_000);
         // Simulate a server that does not monitor its apply loop.
         NodeShared shared = hung.Node!.Parts.Shared;
-        var violated = Assert.Throws<PropertyViolatedException>(() => cluster.RunUntil(
-            () =>
-            {
-                shared.ApplyBusySinceMicroseconds = 0;
-                return false;
-            },
-            "a checker reports a violation",
-            2_000));
+        var violated = Assert.Throws<PropertyViolatedException>(() =>
+            cluster.RunUntil(
+                () =>
+                {
+                    shared.ApplyBusySinceMicroseconds = 0;
+                    return false;
+                },
+                "a checker reports a violation",
+                2_000
+            )
+        );
         Assert.Contains("still leads", violated.Message, StringComparison.Ordinal);
     }
 
@@ -88,7 +91,11 @@ public sealed class ApplyFaultTests
         Hang(cluster, leader, 9_000);
         cluster.RunFor(2_900);
         Assert.Equal(Role.Leader, replica.Raft.Role);
-        cluster.RunUntil(() => others[1].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the silent node is leader", 1_500);
+        cluster.RunUntil(
+            () => others[1].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader,
+            "the silent node is leader",
+            1_500
+        );
         Assert.Equal("its apply loop is stuck", replica.Raft.LastStepDownReason);
     }
 
@@ -104,20 +111,25 @@ public sealed class ApplyFaultTests
         var watch = new LeaderWatch(cluster);
         cluster.AfterStep = () => watch.Observe(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, others[0], 9_000);
-        if (isSilent) cluster.Network.Isolate(others[1].Id);
-        else Hang(cluster, others[1], 2_000);
+        if (isSilent)
+            cluster.Network.Isolate(others[1].Id);
+        else
+            Hang(cluster, others[1], 2_000);
         cluster.RunFor(100);
         Hang(cluster, hung, 9_000);
         NodeShared shared = hung.Node!.Parts.Shared;
         long begin = cluster.Clock.MonotonicMicroseconds;
-        var violated = Assert.Throws<PropertyViolatedException>(() => cluster.RunUntil(
-            () =>
-            {
-                shared.ApplyBusySinceMicroseconds = 0;
-                return false;
-            },
-            "a checker reports a violation",
-            6_000));
+        var violated = Assert.Throws<PropertyViolatedException>(() =>
+            cluster.RunUntil(
+                () =>
+                {
+                    shared.ApplyBusySinceMicroseconds = 0;
+                    return false;
+                },
+                "a checker reports a violation",
+                6_000
+            )
+        );
         Assert.Contains("still leads", violated.Message, StringComparison.Ordinal);
         Assert.InRange((cluster.Clock.MonotonicMicroseconds - begin) / 1000, isSilent ? 3_300 : 2_200, isSilent ? 3_900 : 2_600);
     }
@@ -130,7 +142,8 @@ public sealed class ApplyFaultTests
         SimulatedNode leader = cluster.AwaitLeader();
         Term term = leader.Node!.Parts.Replica.Shards[0].Raft.Term;
         long end = cluster.Clock.MonotonicMicroseconds + 5_000_000;
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow(Loop.Apply, 120_000, end);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Slow(Loop.Apply, 120_000, end);
         int completed = 0;
         while (cluster.Clock.MonotonicMicroseconds < end)
         {
@@ -139,7 +152,10 @@ public sealed class ApplyFaultTests
 
         // Each enqueue waits for slow slices of the apply loop.
         Assert.InRange(completed, 10, 60);
-        Assert.Equal((Role.Leader, term), (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term));
+        Assert.Equal(
+            (Role.Leader, term),
+            (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term)
+        );
     }
 
     private static void Hang(SimulatedCluster cluster, SimulatedNode node, long ms) =>

@@ -13,9 +13,11 @@ public sealed class CallReportTests
     [Fact]
     public void NamedCallsAreReportedWithOtherCallsOnTheirJobs()
     {
-        for (int i = 0; i < 200; i++) Add(OperationKind.Read, job: 1_000 + i);
+        for (int i = 0; i < 200; i++)
+            Add(OperationKind.Read, job: 1_000 + i);
         Operation first = Add(OperationKind.Enqueue, job: 7);
-        for (int i = 0; i < 200; i++) Add(OperationKind.Read, job: 2_000 + i);
+        for (int i = 0; i < 200; i++)
+            Add(OperationKind.Read, job: 2_000 + i);
         Operation offending = Add(OperationKind.Ack, job: 7, fence: 12);
         var report = new CallReport(_calls, [new Finding("P3", $"P3: #{offending.Id} took effect\nand #5 is not meant", "")]);
 
@@ -26,13 +28,17 @@ public sealed class CallReportTests
         Assert.Equal("  #201   201.000 to 201.500  client 1, node 2: Enqueue q0 \"p\"", lines[1]);
         Assert.Equal("> #402   402.000 to 402.500  client 1, node 2: Ack q0 job 7 lease 12", lines[3]);
         Assert.Equal("Ok at 402 / Ok", lines[4].Trim());
-        Assert.Equal(["#201", "#201", "> #402", "> #402"], report.Marks().Select(mark => mark.Text[..mark.Text.IndexOf(" client", StringComparison.Ordinal)]));
+        Assert.Equal(
+            ["#201", "#201", "> #402", "> #402"],
+            report.Marks().Select(mark => mark.Text[..mark.Text.IndexOf(" client", StringComparison.Ordinal)])
+        );
     }
 
     [Fact]
     public void OnlyTheNearestRelatedCallsAreReported()
     {
-        for (int i = 0; i < 500; i++) Add(OperationKind.Read, job: 7);
+        for (int i = 0; i < 500; i++)
+            Add(OperationKind.Read, job: 7);
         var report = new CallReport(_calls, [new Finding("P6", "P6: #250 is stale", "")]);
         Assert.Equal(Enumerable.Range(240, 21), report.Calls.Select(call => call.Id));
     }
@@ -40,21 +46,32 @@ public sealed class CallReportTests
     [Fact]
     public void CallsWithTheSameKeyAreReportedTogether()
     {
-        for (int i = 0; i < 100; i++) Add(OperationKind.Read, job: 1_000 + i);
+        for (int i = 0; i < 100; i++)
+            Add(OperationKind.Read, job: 1_000 + i);
         Operation first = Add(OperationKind.Lease, key: "k5");
         Operation second = Add(OperationKind.Lease, key: "k5");
         Add(OperationKind.Lease, key: "k6");
-        Assert.Equal([first.Id, second.Id], new CallReport(_calls, [new Finding("P9", $"P9: #{second.Id} is new", "")]).Calls.Select(call => call.Id));
+        Assert.Equal(
+            [first.Id, second.Id],
+            new CallReport(_calls, [new Finding("P9", $"P9: #{second.Id} is new", "")]).Calls.Select(call => call.Id)
+        );
     }
 
     /// <summary>A shrunk run has so few calls that the report shows all of them.</summary>
     [Fact]
     public void AllCallsOfAShortRunAreReported()
     {
-        for (int i = 0; i < 12; i++) Add(OperationKind.Read, job: i + 1);
+        for (int i = 0; i < 12; i++)
+            Add(OperationKind.Read, job: i + 1);
         Add(OperationKind.Read, job: 50, client: -1);
-        Assert.Equal(Enumerable.Range(1, 12), new CallReport(_calls, [new Finding("P6", "P6: #3 is stale", "")]).Calls.Select(call => call.Id));
-        Assert.Equal(Enumerable.Range(1, 13), new CallReport(_calls, [new Finding("P10", "P10: states differ", "")]).Calls.Select(call => call.Id));
+        Assert.Equal(
+            Enumerable.Range(1, 12),
+            new CallReport(_calls, [new Finding("P6", "P6: #3 is stale", "")]).Calls.Select(call => call.Id)
+        );
+        Assert.Equal(
+            Enumerable.Range(1, 13),
+            new CallReport(_calls, [new Finding("P10", "P10: states differ", "")]).Calls.Select(call => call.Id)
+        );
     }
 
     /// <summary>
@@ -79,9 +96,22 @@ public sealed class CallReportTests
         watched.Findings.Record(new PropertyViolatedException($"P1: {named} is lost"));
         Assert.Contains(seen, line => line.Contains($" ms  {CallText.Invocation(named)}", StringComparison.Ordinal));
         string report = RunVerdict.After(watched).Describe();
-        Assert.Contains($"\n> #{named.Id,-5} {named.InvokedNs / 1e6:F3} to {named.ReturnedNs / 1e6:F3}  client {named.Client}, node {named.Node}: Enqueue", report, StringComparison.Ordinal);
-        Assert.Contains($" ms  > #{named.Id} client {named.Client} calls node {named.Node}: Enqueue", report, StringComparison.Ordinal);
-        Assert.Contains(" ms  node 1  ", report[..report.IndexOf("(the last lines of the run", StringComparison.Ordinal)], StringComparison.Ordinal);
+        Assert.Contains(
+            $"\n> #{named.Id, -5} {named.InvokedNs / 1e6:F3} to {named.ReturnedNs / 1e6:F3}  client {named.Client}, "
+                + $"node {named.Node}: Enqueue",
+            report,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            $" ms  > #{named.Id} client {named.Client} calls node {named.Node}: Enqueue",
+            report,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            " ms  node 1  ",
+            report[..report.IndexOf("(the last lines of the run", StringComparison.Ordinal)],
+            StringComparison.Ordinal
+        );
     }
 
     private Operation Add(OperationKind kind, int job = 0, ulong fence = 0, string? key = null, int client = 1)

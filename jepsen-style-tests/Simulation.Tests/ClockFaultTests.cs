@@ -31,7 +31,11 @@ public sealed class ClockFaultTests
         }
 
         shared.AdvanceMicroseconds(100_000_000);
-        Assert.InRange(clock.MonotonicMicroseconds - clock.ToOwn(shared.MonotonicMicroseconds - 100_000_000), 100_000_000 + (100 * ppm) - 1, 100_000_000 + (100 * ppm) + 1);
+        Assert.InRange(
+            clock.MonotonicMicroseconds - clock.ToOwn(shared.MonotonicMicroseconds - 100_000_000),
+            100_000_000 + (100 * ppm) - 1,
+            100_000_000 + (100 * ppm) + 1
+        );
         Assert.Equal(ILoopBody.Never, clock.ToTrue(ILoopBody.Never));
     }
 
@@ -54,12 +58,16 @@ public sealed class ClockFaultTests
     public void DriftingClocksCauseNoLeaderChange()
     {
         using var cluster = new SimulatedCluster(5, 1, seed: 51);
-        for (int node = 1; node <= 5; node++) cluster[node].Clock.Drift((node - 3) * SeedPlan.MaxDriftPpm / 2);
+        for (int node = 1; node <= 5; node++)
+            cluster[node].Clock.Drift((node - 3) * SeedPlan.MaxDriftPpm / 2);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         Term term = leader.Node!.Parts.Replica.Shards[0].Raft.Term;
         cluster.RunFor(30_000);
-        Assert.Equal((Role.Leader, term), (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term));
+        Assert.Equal(
+            (Role.Leader, term),
+            (leader.Node.Parts.Replica.Shards[0].Raft.Role, leader.Node.Parts.Replica.Shards[0].Raft.Term)
+        );
 
         // Cluster time follows the wall clocks, not the rate of the leader's monotonic clock.
         Assert.InRange(leader.Node.Parts.Replica.Shards[0].Clock.NowMs - leader.Clock.TrueUnixMs, -20, 20);
@@ -77,7 +85,8 @@ public sealed class ClockFaultTests
             Assert.Equal(run.Plan.WrongClocks.Count, run.Plan.WrongClocks.Distinct().Count());
             foreach (FaultEvent fault in run.Schedule.Events.Where(fault => fault.Kind == FaultKind.JumpWall))
             {
-                if (fault.Node.Number == run.Plan.WrongClocks[0]) continue;
+                if (fault.Node.Number == run.Plan.WrongClocks[0])
+                    continue;
                 behind++;
                 Assert.InRange(fault.Amount, long.MinValue, 0);
             }
@@ -94,7 +103,15 @@ public sealed class ClockFaultTests
     public void FollowingAClockThatJumpsBackAndForthIsNoViolation()
     {
         List<FaultEvent> faults = [new(5_000, FaultKind.RemoveMember, FaultTarget.LeaderOf(0), FaultTarget.Node(2))];
-        for (int set = 0; set < 40; set++) faults.Add(new FaultEvent(6_000 + (set * 250), FaultKind.JumpWall, FaultTarget.LeaderOf(0), Amount: set % 2 == 0 ? -1_000_000 : 0));
+        for (int set = 0; set < 40; set++)
+            faults.Add(
+                new FaultEvent(
+                    6_000 + (set * 250),
+                    FaultKind.JumpWall,
+                    FaultTarget.LeaderOf(0),
+                    Amount: set % 2 == 0 ? -1_000_000 : 0
+                )
+            );
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(1)) with
         {
             Nodes = 3,
@@ -103,7 +120,13 @@ public sealed class ClockFaultTests
             WrongClocks = [1],
             Weather = new NetworkConditions(),
         };
-        using SeedRun run = (RunCase.Draw(1, plan) with { Schedule = new FaultSchedule(faults), Workload = new Workload(1, 1, 1, 1_000, 0) }).Prepare();
+        using SeedRun run = (
+            RunCase.Draw(1, plan) with
+            {
+                Schedule = new FaultSchedule(faults),
+                Workload = new Workload(1, 1, 1, 1_000, 0),
+            }
+        ).Prepare();
         RunVerdict verdict = RunVerdict.Of(run);
         Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
         Assert.Equal(1, run.FaultsInjected[FaultKind.RemoveMember]);

@@ -55,20 +55,30 @@ public sealed class ClusterWatchTests
         RaftNode raft = replica.Shards[0].Raft;
         Assert.Equal(
             MembershipChangeResult.Accepted,
-            raft.ProposeMembershipChange(MembershipChange.Remove(leader.Id), leader.Clock.MonotonicMicroseconds / 1000));
+            raft.ProposeMembershipChange(MembershipChange.Remove(leader.Id), leader.Clock.MonotonicMicroseconds / 1000)
+        );
         replica.Handle!.Wake();
         cluster.RunUntil(
-            () => raft.Membership is { IsJoint: false } members && !members.IsVoter(leader.Id) && raft.CommitIndex < raft.MembershipIndex,
+            () =>
+                raft.Membership is { IsJoint: false } members
+                && !members.IsVoter(leader.Id)
+                && raft.CommitIndex < raft.MembershipIndex,
             "the leader has appended the membership that excludes it",
-            3_000);
+            3_000
+        );
         Assert.Equal(Role.Leader, raft.Role);
 
         // Hide the acknowledgements from the checker.
-        if (!observesAcks) cluster.Network.Sent = null;
+        if (!observesAcks)
+            cluster.Network.Sent = null;
         cluster.RunUntil(() => raft.CommitIndex >= raft.MembershipIndex, "that is committed", 3_000);
         Assert.NotEqual(Role.Leader, raft.Role);
-        if (observesAcks) Assert.Empty(findings.All);
-        else Assert.Contains(findings.All, finding => finding.Headline.Contains("as committed without a majority", StringComparison.Ordinal));
+        if (observesAcks)
+            Assert.Empty(findings.All);
+        else
+            Assert.Contains(findings.All, finding =>
+                finding.Headline.Contains("as committed without a majority", StringComparison.Ordinal)
+            );
     }
 
     /// <summary>
@@ -82,7 +92,8 @@ public sealed class ClusterWatchTests
         using var cluster = new SimulatedCluster(3, 1, seed: 83);
         var findings = new Findings(_ => "");
         cluster.AfterStep = new ClusterWatch(cluster, shards: 1, findings).AfterStep;
-        foreach (SimulatedNode node in cluster.Nodes) node.Clock.WallOffsetMs = WrongMs;
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Clock.WallOffsetMs = WrongMs;
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode other = cluster.Nodes.First(node => node != leader);

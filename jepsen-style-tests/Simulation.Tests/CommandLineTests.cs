@@ -59,7 +59,12 @@ public sealed class CommandLineTests : IDisposable
     public void AnImpossibleRunIsRejected(int nodes, int shards, int shardsOfLoad)
     {
         RunCase run = RunCase.Draw(5);
-        run = run with { Plan = run.Plan with { Nodes = nodes, Shards = shards }, Workload = run.Workload with { Shards = shardsOfLoad }, Schedule = FaultSchedule.Empty };
+        run = run with
+        {
+            Plan = run.Plan with { Nodes = nodes, Shards = shards },
+            Workload = run.Workload with { Shards = shardsOfLoad },
+            Schedule = FaultSchedule.Empty,
+        };
         File.WriteAllText(_file, run.ToText());
         Assert.Throws<InputException>(() => InputFiles.Case(_file));
     }
@@ -70,7 +75,11 @@ public sealed class CommandLineTests : IDisposable
         File.WriteAllText(_file, "# all\n12\n\n  7 # once failed\n");
         Assert.Equal([12UL, 7UL], InputFiles.Seeds(_file));
         File.WriteAllText(_file, "12\nmany\n");
-        Assert.Contains("'many' is not a seed", Assert.Throws<InputException>(() => InputFiles.Seeds(_file)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "'many' is not a seed",
+            Assert.Throws<InputException>(() => InputFiles.Seeds(_file)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -83,7 +92,13 @@ public sealed class CommandLineTests : IDisposable
         Assert.Equal(0, code);
         Assert.Contains(" ms  everything heals", output, StringComparison.Ordinal);
         Assert.Contains("#1 client ", output, StringComparison.Ordinal);
-        double[] times = [.. output.Split('\n').Where(line => line.Contains(" ms  ", StringComparison.Ordinal)).Select(line => double.Parse(line.Split(" ms  ")[0], CultureInfo.InvariantCulture))];
+        double[] times =
+        [
+            .. output
+                .Split('\n')
+                .Where(line => line.Contains(" ms  ", StringComparison.Ordinal))
+                .Select(line => double.Parse(line.Split(" ms  ")[0], CultureInfo.InvariantCulture)),
+        ];
         Assert.Equal(times.Order(), times);
         Assert.EndsWith("passes\n", output, StringComparison.Ordinal);
     }
@@ -91,8 +106,14 @@ public sealed class CommandLineTests : IDisposable
     private static async Task<(int Code, string Said, string Error)> RunAsync(params string[] arguments)
     {
         string simulation = Path.Combine(AppContext.BaseDirectory, "RaftQueue.Simulation.dll");
-        var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
-        foreach (string argument in (string[])[simulation, .. arguments]) start.ArgumentList.Add(argument);
+        var start = new ProcessStartInfo("dotnet")
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
+        foreach (string argument in (string[])[simulation, .. arguments])
+            start.ArgumentList.Add(argument);
         using Process process = Process.Start(start)!;
         Task<string> error = process.StandardError.ReadToEndAsync();
         string output = await process.StandardOutput.ReadToEndAsync();

@@ -66,7 +66,8 @@ public sealed class CorruptionBudgetTests
         var cluster = new SimulatedCluster(3, 1, seed: 61);
         budget = new CorruptionBudget(cluster, shards: 1);
         cluster.StartAll();
-        for (int i = 0; i < 5; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
+        for (int i = 0; i < 5; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
         cluster.AwaitSameState();
         return cluster;
     }

@@ -15,7 +15,10 @@ public sealed class CorruptionFaultTests
         {
             RunCase run = RunWithFrequent(seed, 400, FaultPattern.Damage);
             FaultKind[] excluded = [FaultKind.DamageHardState, FaultKind.DamageIdentity];
-            run = run with { Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => !excluded.Contains(fault.Kind))]) };
+            run = run with
+            {
+                Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => !excluded.Contains(fault.Kind))]),
+            };
             using SeedRun prepared = run.Prepare();
             prepared.Watch = line => Assert.DoesNotContain("gets an empty directory", line, StringComparison.Ordinal);
             RunVerdict verdict = RunVerdict.Of(prepared);
@@ -38,16 +41,32 @@ public sealed class CorruptionFaultTests
         var ways = new SortedDictionary<string, int>(StringComparer.Ordinal);
         for (ulong seed = 1; seed <= 16; seed++)
         {
-            RunCase run = RunWithFrequent(seed, 250, FaultPattern.Damage, FaultPattern.HandOver, FaultPattern.CrashInDisk, FaultPattern.LosePower);
+            RunCase run = RunWithFrequent(
+                seed,
+                250,
+                FaultPattern.Damage,
+                FaultPattern.HandOver,
+                FaultPattern.CrashInDisk,
+                FaultPattern.LosePower
+            );
             run = run with
             {
-                Schedule = new FaultSchedule([.. run.Schedule.Events.Select(fault =>
-                    fault.Kind is FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageIdentity ? fault with { Kind = FaultKind.DamageHardState } : fault)]),
+                Schedule = new FaultSchedule([
+                    .. run.Schedule.Events.Select(fault =>
+                        fault.Kind is FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageIdentity
+                            ? fault with
+                            {
+                                Kind = FaultKind.DamageHardState,
+                            }
+                            : fault
+                    ),
+                ]),
             };
             using SeedRun prepared = run.Prepare();
             RunVerdict verdict = RunVerdict.Of(prepared);
             Assert.False(verdict.Failed, verdict.Failed ? $"{seed}: {verdict.Headline}\n{verdict.Describe()}" : "");
-            foreach ((string way, int times) in prepared.Tally.HardStates) RunTally.Count(ways, way, times);
+            foreach ((string way, int times) in prepared.Tally.HardStates)
+                RunTally.Count(ways, way, times);
         }
 
         Assert.Equal(Enum.GetValues<DiskCorruptionKind>().Length, ways.Count);

@@ -16,7 +16,8 @@ public sealed class DiskWatchTests : IDisposable
     {
         _watch = new DiskWatch(_cluster);
         _cluster.StartAll();
-        for (int i = 0; i < 5; i++) _cluster.Enqueue(_cluster.AwaitLeader(), "work", $"{i}");
+        for (int i = 0; i < 5; i++)
+            _cluster.Enqueue(_cluster.AwaitLeader(), "work", $"{i}");
         _cluster.AwaitSameState();
     }
 
@@ -33,7 +34,10 @@ public sealed class DiskWatchTests : IDisposable
         (string? path, int offset, int bytes) = Running.Parts.Shared.Wal.LocationOf(Shard, last)!.Value;
         byte[] held = One.Disk.ReadAll(path!)[offset..(offset + bytes)];
         One.Disk.Open(path!, create: false).WriteAt(offset, held);
-        Fails(() => _watch.Check(One, Running, hasCheckpoint: true), $"node 1 considers entry {last} of shard 0 durable, but the medium does not have it");
+        Fails(
+            () => _watch.Check(One, Running, hasCheckpoint: true),
+            $"node 1 considers entry {last} of shard 0 durable, but the medium does not have it"
+        );
         One.Disk.Open(path!, create: false).DataSync();
         _watch.Check(One, Running, hasCheckpoint: true);
     }
@@ -44,14 +48,20 @@ public sealed class DiskWatchTests : IDisposable
         Incarnation incarnation = Running.Parts.Shared.Incarnation;
         Term term = Running.Parts.Replica.Shards[0].Raft.Term;
         _watch.OnMessageSent(One.Id, incarnation, Shard, term, NodeId.None);
-        Fails(() => _watch.OnMessageSent(One.Id, incarnation, Shard, new Term(term.Value + 1), NodeId.None), $"sends a message in term {term.Value + 1} of shard 0");
+        Fails(
+            () => _watch.OnMessageSent(One.Id, incarnation, Shard, new Term(term.Value + 1), NodeId.None),
+            $"sends a message in term {term.Value + 1} of shard 0"
+        );
         Fails(() => _watch.OnMessageSent(One.Id, incarnation, Shard, term, new NodeId(9)), "votes for 9, but the medium has");
         const string Path = "/data/hardstate-b";
         IDiskFile copy = One.Disk.Open(Path, create: false);
         copy.WriteAt(0, new byte[copy.Length]);
         _watch.OnMessageSent(One.Id, new Incarnation(7), Shard, term, NodeId.None);
         copy.DataSync();
-        Fails(() => _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None), $"the medium has no intact copy in {Path}");
+        Fails(
+            () => _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None),
+            $"the medium has no intact copy in {Path}"
+        );
         // Copies that were corrupted on purpose are not checked.
         One.Disk.FlipBit(Path, 30, 1);
         _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None);

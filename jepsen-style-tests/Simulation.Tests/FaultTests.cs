@@ -82,14 +82,21 @@ public sealed class FaultTests
     {
         var injected = new HashSet<FaultKind>();
         long errors = 0;
-        for (ulong seed = 1; seed <= 6; seed++) errors += Passes(RunWithFrequent(seed, FaultPattern.RareDiskError, FaultPattern.BreakDisk), injected);
+        for (ulong seed = 1; seed <= 6; seed++)
+            errors += Passes(RunWithFrequent(seed, FaultPattern.RareDiskError, FaultPattern.BreakDisk), injected);
         Assert.Superset(
             new HashSet<FaultKind>
             {
-                FaultKind.FailCreate, FaultKind.FailAllocate, FaultKind.FailSetLength, FaultKind.FailRename, FaultKind.FailDelete,
-                FaultKind.FailSyncDirectory, FaultKind.BreakDisk,
+                FaultKind.FailCreate,
+                FaultKind.FailAllocate,
+                FaultKind.FailSetLength,
+                FaultKind.FailRename,
+                FaultKind.FailDelete,
+                FaultKind.FailSyncDirectory,
+                FaultKind.BreakDisk,
             },
-            injected);
+            injected
+        );
         Assert.InRange(errors, 30, long.MaxValue);
     }
 
@@ -97,10 +104,15 @@ public sealed class FaultTests
     public void ALeaderThatNoClientCanReachKeepsLeading()
     {
         var injected = new HashSet<FaultKind>();
-        for (ulong seed = 1; seed <= 2; seed++) Passes(RunWithFrequent(seed, FaultPattern.CutClients), injected);
+        for (ulong seed = 1; seed <= 2; seed++)
+            Passes(RunWithFrequent(seed, FaultPattern.CutClients), injected);
         Assert.Contains(FaultKind.CutClients, injected);
         RunCase none = RunWithFrequent(3, FaultPattern.CutClients);
-        FaultSchedule all = new([.. Enumerable.Range(1, 3).Select(node => new FaultEvent(0, FaultKind.CutClients, FaultTarget.Node(node), DurationMs: 60_000))]);
+        FaultSchedule all = new([
+            .. Enumerable
+                .Range(1, 3)
+                .Select(node => new FaultEvent(0, FaultKind.CutClients, FaultTarget.Node(node), DurationMs: 60_000)),
+        ]);
         using SeedRun run = (none with { Schedule = all, Plan = none.Plan with { HealsMajorityFirst = false } }).Prepare();
         run.Run();
         // The first calls got no response, and no client calls again until the faults heal at the end of the run.
@@ -126,11 +138,14 @@ public sealed class FaultTests
         Assert.NotEmpty(bridges);
         foreach (FaultEvent bridge in bridges)
         {
-            Assert.Single(Enumerable.Range(0, 3), node => Enumerable.Range(0, 3).All(other => !IsCut(bridge, node, other) && !IsCut(bridge, other, node)));
+            Assert.Single(Enumerable.Range(0, 3), node =>
+                Enumerable.Range(0, 3).All(other => !IsCut(bridge, node, other) && !IsCut(bridge, other, node))
+            );
         }
     }
 
-    private static bool IsCut(FaultEvent fault, int from, int to) => ((fault.Amount >> ((from * NetworkFaults.Width) + to)) & 1) == 1;
+    private static bool IsCut(FaultEvent fault, int from, int to) =>
+        ((fault.Amount >> ((from * NetworkFaults.Width) + to)) & 1) == 1;
 
     private static bool Sees(SimulatedNode one, SimulatedNode other) => one.Node!.Parts.Replica.Peers.IsConnected(other.Id);
 

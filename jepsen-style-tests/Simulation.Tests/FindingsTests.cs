@@ -23,7 +23,9 @@ public sealed class FindingsTests
     [Fact]
     public void OnlyPropertiesAndInvariantsAreNamed()
     {
-        var broken = Finding.Of(new InvalidOperationException("outer", new InvariantViolationException("Invariant broken: a thing")));
+        var broken = Finding.Of(
+            new InvalidOperationException("outer", new InvariantViolationException("Invariant broken: a thing"))
+        );
         Assert.True(broken.IsInvariant);
         Assert.Equal("invariant: Invariant broken: a thing", broken.Headline);
         Assert.False(Finding.Of(new InvalidOperationException("P")).IsNamed);
@@ -45,7 +47,8 @@ public sealed class FindingsTests
     [Fact]
     public void FindingsPerPropertyAreLimited()
     {
-        for (int i = 0; i < 10; i++) _findings.Record(new PropertyViolatedException($"P5: number {i}"));
+        for (int i = 0; i < 10; i++)
+            _findings.Record(new PropertyViolatedException($"P5: number {i}"));
         Assert.Equal(3, _findings.All.Count);
     }
 }

@@ -31,7 +31,8 @@ public sealed class HardStateCorruptionTests : IDisposable
 
     private SimulatedNode One => _cluster[1];
 
-    private (int File, int Place) Newest => (0, StoredCopies.GenerationAtSlot(One.Disk, 0, 0) > StoredCopies.GenerationAtSlot(One.Disk, 0, 1) ? 0 : 1);
+    private (int File, int Place) Newest =>
+        (0, StoredCopies.GenerationAtSlot(One.Disk, 0, 0) > StoredCopies.GenerationAtSlot(One.Disk, 0, 1) ? 0 : 1);
 
     public void Dispose() => _cluster.Dispose();
 
@@ -58,7 +59,8 @@ public sealed class HardStateCorruptionTests : IDisposable
     {
         (int _, int slot) = Newest;
         Corrupt(DiskCorruptionKind.Stale, (0, slot));
-        foreach (DiskCorruptionKind way in Enum.GetValues<DiskCorruptionKind>()) Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, (1, slot))));
+        foreach (DiskCorruptionKind way in Enum.GetValues<DiskCorruptionKind>())
+            Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, (1, slot))));
         // Copies in the other slot do not matter.
         Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (0, 1 - slot))));
         Assert.False(Restarts());
@@ -84,7 +86,8 @@ public sealed class HardStateCorruptionTests : IDisposable
         Assert.Contains("node 1 had sent term", violated.Message, StringComparison.Ordinal);
     }
 
-    private static HardStateCorruption Corruption(DiskCorruptionKind way, (int File, int Place) copy) => new(way, copy.File, copy.Place, 30, StoredCopies.HardStates[0]);
+    private static HardStateCorruption Corruption(DiskCorruptionKind way, (int File, int Place) copy) =>
+        new(way, copy.File, copy.Place, 30, StoredCopies.HardStates[0]);
 
     private void Corrupt(DiskCorruptionKind way, (int File, int Place) copy)
     {

@@ -49,7 +49,8 @@ public sealed class LeaderWatchTests : IDisposable
     [Fact]
     public void ALeaderMayStayIfNoOtherDiskWorks()
     {
-        foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader)) other.Loops!.Hold(Loop.Log, other.Clock.ToOwn(Now + 5_000_000));
+        foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader))
+            other.Loops!.Hold(Loop.Log, other.Clock.ToOwn(Now + 5_000_000));
         HangLogAndEnqueue(Leader);
         Observe(Now);
         Observe(Now + TooLongMicroseconds);
@@ -58,7 +59,8 @@ public sealed class LeaderWatchTests : IDisposable
     [Fact]
     public void ALeaderMayStayIfNoOtherNodeApplies()
     {
-        foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader)) other.Loops!.Hold(Loop.Apply, other.Clock.ToOwn(Now + 5_000_000));
+        foreach (SimulatedNode other in _cluster.Nodes.Where(node => node != Leader))
+            other.Loops!.Hold(Loop.Apply, other.Clock.ToOwn(Now + 5_000_000));
         HangLogAndEnqueue(Leader);
         Observe(Now);
         Observe(Now + TooLongMicroseconds);
@@ -84,8 +86,17 @@ public sealed class LeaderWatchTests : IDisposable
         SimulatedNode other = _cluster.Nodes.Find(node => node != leader)!;
         RaftNode raft = leader.Node!.Parts.Replica.Shards[0].Raft;
         Change(leader, MembershipChange.Remove(other.Id));
-        _cluster.RunUntil(() => raft.Membership is { IsJoint: false } now && !now.IsVoter(other.Id), "the node is removed", 3_000);
-        Change(leader, MembershipChange.AddLearner(new MemberInfo(other.Id, other.Node!.Parts.Shared.Incarnation, "node:9090", "http://node:8080")));
+        _cluster.RunUntil(
+            () => raft.Membership is { IsJoint: false } now && !now.IsVoter(other.Id),
+            "the node is removed",
+            3_000
+        );
+        Change(
+            leader,
+            MembershipChange.AddLearner(
+                new MemberInfo(other.Id, other.Node!.Parts.Shared.Incarnation, "node:9090", "http://node:8080")
+            )
+        );
         _cluster.AwaitSameState();
         leader.Loops!.Hold(Loop.Log, leader.Clock.ToOwn(Now + 5_000_000));
         Change(leader, MembershipChange.Promote(other.Id));
@@ -99,7 +110,12 @@ public sealed class LeaderWatchTests : IDisposable
     {
         RaftNode raft = leader.Node!.Parts.Replica.Shards[0].Raft;
         _cluster.RunUntil(
-            () => raft.ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000) == MembershipChangeResult.Accepted, "the change is accepted", 3_000);
+            () =>
+                raft.ProposeMembershipChange(change, leader.Clock.MonotonicMicroseconds / 1000)
+                == MembershipChangeResult.Accepted,
+            "the change is accepted",
+            3_000
+        );
         leader.Node.Parts.Replica.Handle!.Wake();
     }
 

@@ -39,10 +39,15 @@ public sealed class LimitTests
             using SeedRun prepared = run.Prepare();
             RunVerdict verdict = RunVerdict.Of(prepared);
             Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
-            rejections.UnionWith(prepared.History.Operations.Where(call => call.Refusal is not null).Select(call => call.Refusal!));
+            rejections.UnionWith(
+                prepared.History.Operations.Where(call => call.Refusal is not null).Select(call => call.Refusal!)
+            );
         }
 
-        Assert.Superset(new HashSet<string> { "Overloaded", "StateFull", "TooManyQueues", "IdempotencyFull", "ReadUndecided" }, rejections);
+        Assert.Superset(
+            new HashSet<string> { "Overloaded", "StateFull", "TooManyQueues", "IdempotencyFull", "ReadUndecided" },
+            rejections
+        );
     }
 
     [Fact]
@@ -60,7 +65,10 @@ public sealed class LimitTests
         foreach (RunCase run in runs)
         {
             RunCase read = RunCase.Parse(run.ToText());
-            Assert.Equal((run.Plan.MaxPendingBytes, run.Plan.MaxLeaseWaiters, run.Plan.MaxOpenReads), (read.Plan.MaxPendingBytes, read.Plan.MaxLeaseWaiters, read.Plan.MaxOpenReads));
+            Assert.Equal(
+                (run.Plan.MaxPendingBytes, run.Plan.MaxLeaseWaiters, run.Plan.MaxOpenReads),
+                (read.Plan.MaxPendingBytes, read.Plan.MaxLeaseWaiters, read.Plan.MaxOpenReads)
+            );
             Assert.Equal(run.Workload.Settings, read.Workload.Settings);
         }
     }
@@ -75,9 +83,22 @@ public sealed class LimitTests
     public void AbandonedReadsDoNotBlockTheDrain(ulong seed)
     {
         RunCase generated = RunCase.Draw(seed);
-        SeedPlan plan = generated.Plan with { Nodes = 3, Shards = 1, DurationMs = 3_000, MaxOpenReads = 1, HealsMajorityFirst = false, WrongClocks = [1], Weather = new NetworkConditions() };
-        FaultEvent[] cuts = [.. Enumerable.Range(1, 3).Select(number =>
-            new FaultEvent(2_990, FaultKind.CutClients, FaultTarget.Node(number), DurationMs: 10, Salt: 1))];
+        SeedPlan plan = generated.Plan with
+        {
+            Nodes = 3,
+            Shards = 1,
+            DurationMs = 3_000,
+            MaxOpenReads = 1,
+            HealsMajorityFirst = false,
+            WrongClocks = [1],
+            Weather = new NetworkConditions(),
+        };
+        FaultEvent[] cuts =
+        [
+            .. Enumerable
+                .Range(1, 3)
+                .Select(number => new FaultEvent(2_990, FaultKind.CutClients, FaultTarget.Node(number), DurationMs: 10, Salt: 1)),
+        ];
         using var run = new SeedRun(seed, plan, new FaultSchedule(cuts), new Workload(1, 7, 2, 5, 0));
         run.Run();
         Assert.Empty(run.Findings.All);

@@ -20,7 +20,10 @@ public sealed class MembershipFaultTests
         cluster.RunUntil(() => IsVoter(cluster, node) == false, "the node is removed", 3_000);
         cluster.RunUntil(() => cluster.Leader() is { } now && now != node, "another node is leader", 3_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "without it").Kind);
-        Assert.Equal("too few voters are left", faults.Inject(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader()));
+        Assert.Equal(
+            "too few voters are left",
+            faults.Inject(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader())
+        );
 
         Assert.Null(faults.Inject(Event(FaultKind.AddLearner, node, promotesItself ? 1 : 0), cluster.AwaitLeader()));
         if (!promotesItself)
@@ -28,7 +31,11 @@ public sealed class MembershipFaultTests
             Assert.NotNull(faults.Inject(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()));
             cluster.RunFor(1_000);
             Assert.False(IsVoter(cluster, node));
-            cluster.RunUntil(() => faults.Inject(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()) is null, "it has caught up", 3_000);
+            cluster.RunUntil(
+                () => faults.Inject(Event(FaultKind.PromoteLearner, node), cluster.AwaitLeader()) is null,
+                "it has caught up",
+                3_000
+            );
         }
 
         cluster.RunUntil(() => IsVoter(cluster, node) == true, "it is back", 3_000);
@@ -65,7 +72,8 @@ public sealed class MembershipFaultTests
                 return cluster.Nodes.TrueForAll(node => IsVoter(cluster, node) == true);
             },
             "all nodes are voters",
-            5_000);
+            5_000
+        );
     }
 
     /// <summary>
@@ -80,7 +88,11 @@ public sealed class MembershipFaultTests
         (SimulatedNode back, SimulatedNode away) = (others[0], others[1]);
         Assert.Null(faults.Inject(Event(FaultKind.RemoveMember, back), leader));
         cluster.RunUntil(() => IsVoter(cluster, back) == false, "the node is removed", 3_000);
-        cluster.RunUntil(() => away.Node!.Parts.Replica.Shards[0].Raft.Membership?.Find(back.Id) is null, "the other node has seen the removal", 3_000);
+        cluster.RunUntil(
+            () => away.Node!.Parts.Replica.Shards[0].Raft.Membership?.Find(back.Id) is null,
+            "the other node has seen the removal",
+            3_000
+        );
         cluster.Crash(away, TestKit.CrashMode.ProcessDeath);
         Assert.Null(faults.Inject(Event(FaultKind.AddLearner, back, 1), cluster.AwaitLeader()));
         cluster.RunUntil(() => IsVoter(cluster, back) == true, "it is back", 3_000);
@@ -103,7 +115,13 @@ public sealed class MembershipFaultTests
                 Nodes = seed % 2 == 0 ? 3 : 5,
                 DurationMs = 15_000,
                 FaultGapMs = 500,
-                Weights = [(FaultPattern.ChangeMembers, 4), (FaultPattern.Die, 1), (FaultPattern.Isolate, 1), (FaultPattern.Wipe, 1)],
+                Weights =
+                [
+                    (FaultPattern.ChangeMembers, 4),
+                    (FaultPattern.Die, 1),
+                    (FaultPattern.Isolate, 1),
+                    (FaultPattern.Wipe, 1),
+                ],
                 WrongClocks = [1],
             };
             using SeedRun run = RunCase.Draw(seed, plan).Prepare();
@@ -131,7 +149,8 @@ public sealed class MembershipFaultTests
                 budget.Observe();
                 return budget.HasBegun;
             },
-            "all nodes are intact");
+            "all nodes are intact"
+        );
         cluster.RunFor(200);
         budget.Observe();
         return cluster;
@@ -142,9 +161,12 @@ public sealed class MembershipFaultTests
     /// </summary>
     private static bool? IsVoter(SimulatedCluster cluster, SimulatedNode node)
     {
-        if (cluster.Leader() is not { } leader) return null;
+        if (cluster.Leader() is not { } leader)
+            return null;
         RaftNode raft = leader.Node!.Parts.Replica.Shards[0].Raft;
-        return raft.Membership is { IsJoint: false } membership && raft.MembershipIndex <= raft.CommitIndex ? membership.IsVoter(node.Id) : null;
+        return raft.Membership is { IsJoint: false } membership && raft.MembershipIndex <= raft.CommitIndex
+            ? membership.IsVoter(node.Id)
+            : null;
     }
 
     private static FaultEvent Event(FaultKind kind, SimulatedNode other, long amount = 0) =>

@@ -10,7 +10,11 @@ public sealed class MutantNamesTests
         foreach (string invalid in (string[])["VoteBeforeDurabel", "votebeforedurable", "0", "None", ""])
         {
             string message = Assert.Throws<InputException>(() => MutantBuild.CheckNames(["VoteBeforeDurable", invalid])).Message;
-            Assert.StartsWith($"'{invalid}' is not a mutant; the mutants are: VoteBeforeDurable TermBeforeDurable ", message, StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"'{invalid}' is not a mutant; the mutants are: VoteBeforeDurable TermBeforeDurable ",
+                message,
+                StringComparison.Ordinal
+            );
         }
     }
 }

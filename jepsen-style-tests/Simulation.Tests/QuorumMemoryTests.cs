@@ -12,7 +12,12 @@ public sealed class QuorumMemoryTests : IDisposable
 {
     private const ulong LosesAll = 2;
 
-    private readonly SimulatedCluster _cluster = new(3, 1, seed: 70, options => options with { Durability = Durability.QuorumMemory });
+    private readonly SimulatedCluster _cluster = new(3, 1, seed: 70, options =>
+        options with
+        {
+            Durability = Durability.QuorumMemory,
+        }
+    );
     private readonly CorruptionBudget _budget;
     private readonly SimulatedNode _leader;
     private readonly SimulatedNode _follower;
@@ -36,7 +41,8 @@ public sealed class QuorumMemoryTests : IDisposable
     public void TheDeathOfAllProcessesLosesNothing()
     {
         (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
-        foreach (SimulatedNode node in _cluster.Nodes) _cluster.Crash(node, CrashMode.ProcessDeath);
+        foreach (SimulatedNode node in _cluster.Nodes)
+            _cluster.Crash(node, CrashMode.ProcessDeath);
         _cluster.StartAll();
         Assert.True(Has(_cluster.AwaitLeader(), entry));
     }
@@ -45,7 +51,11 @@ public sealed class QuorumMemoryTests : IDisposable
     public void APowerLossIsCoveredIfTheOtherNodesHaveTheLostEntries()
     {
         (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
-        _cluster.RunUntil(() => _budget.RefusesPowerLoss(_follower) is null, "all nodes have the entry and know that it is committed", 30);
+        _cluster.RunUntil(
+            () => _budget.RefusesPowerLoss(_follower) is null,
+            "all nodes have the entry and know that it is committed",
+            30
+        );
         Assert.True(StoredCopies.HasUnsyncedLog(_follower.Disk));
         _budget.LosesPower(_follower);
         Assert.Equal(1, _budget.TailsLost);
@@ -92,13 +102,15 @@ public sealed class QuorumMemoryTests : IDisposable
 
     private static bool Has(SimulatedNode node, (LogIndex Index, Term Term) entry) => TermAt(node, entry.Index) == entry.Term;
 
-    private static Term? TermAt(SimulatedNode node, LogIndex index) => node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).TermAt(index);
+    private static Term? TermAt(SimulatedNode node, LogIndex index) =>
+        node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).TermAt(index);
 
     /// <summary>Cuts the node's power with a seed that discards all unsynced data.</summary>
     private void LoseTail(SimulatedNode node)
     {
         _cluster.Crash(node, CrashMode.PowerLoss, new SplitMix64(LosesAll));
-        Assert.DoesNotContain(
-            node.Disk.ListFiles("/data/wal"), name => node.Disk.ReadAll($"/data/wal/{name}").AsSpan().IndexOf("answered"u8) >= 0);
+        Assert.DoesNotContain(node.Disk.ListFiles("/data/wal"), name =>
+            node.Disk.ReadAll($"/data/wal/{name}").AsSpan().IndexOf("answered"u8) >= 0
+        );
     }
 }

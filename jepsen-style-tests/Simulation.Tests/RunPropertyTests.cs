@@ -11,7 +11,8 @@ public sealed class RunPropertyTests
     [Fact]
     public void AReplayNumberIdentifiesOneRun()
     {
-        for (ulong replay = 1; replay <= 20; replay++) Assert.Equal(RunProperty.Draw(replay).ToText(), RunProperty.Draw(replay).ToText());
+        for (ulong replay = 1; replay <= 20; replay++)
+            Assert.Equal(RunProperty.Draw(replay).ToText(), RunProperty.Draw(replay).ToText());
         Assert.Equal(20, Generate(20).Select(run => run.ToText()).Distinct(StringComparer.Ordinal).Count());
     }
 
@@ -19,9 +20,17 @@ public sealed class RunPropertyTests
     public void RunsOfEveryKindAreGenerated()
     {
         List<RunCase> generated = [.. Generate(Runs)];
-        var kinds = generated.SelectMany(run => run.Schedule.Events).GroupBy(fault => fault.Kind).ToDictionary(kind => kind.Key, kind => kind.Count());
-        Assert.All(Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.SpoilState), kind => Assert.InRange(kinds.GetValueOrDefault(kind), 10, int.MaxValue));
-        Assert.Equal([(3, 1), (3, 3), (5, 1), (5, 3)], generated.Select(run => (run.Plan.Nodes, run.Plan.Shards)).Distinct().Order());
+        var kinds = generated
+            .SelectMany(run => run.Schedule.Events)
+            .GroupBy(fault => fault.Kind)
+            .ToDictionary(kind => kind.Key, kind => kind.Count());
+        Assert.All(Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.SpoilState), kind =>
+            Assert.InRange(kinds.GetValueOrDefault(kind), 10, int.MaxValue)
+        );
+        Assert.Equal(
+            [(3, 1), (3, 3), (5, 1), (5, 3)],
+            generated.Select(run => (run.Plan.Nodes, run.Plan.Shards)).Distinct().Order()
+        );
         Assert.InRange(generated.Count(run => run.Plan.HealsMajorityFirst), 50, 150);
         Assert.InRange(generated.Count(run => run.Schedule.Events.Count < 3), 1, 60);
         Assert.InRange(generated.Max(run => run.Schedule.Events.Count), 60, 400);
@@ -53,7 +62,12 @@ public sealed class RunPropertyTests
             {
                 Assert.True(Exists(fault.Node, plan) && (fault.Other == default || Exists(fault.Other, plan)), $"{fault}");
                 Assert.True(fault.Kind != FaultKind.DriftClock || Math.Abs(fault.Amount) <= SeedPlan.MaxDriftPpm, $"{fault}");
-                bool isUnfair = fault.Kind == FaultKind.JumpWall && (!plan.WrongClocks.Contains(fault.Node.Number) || (fault.Amount > 0 && fault.Node.Number != plan.WrongClocks[0]));
+                bool isUnfair =
+                    fault.Kind == FaultKind.JumpWall
+                    && (
+                        !plan.WrongClocks.Contains(fault.Node.Number)
+                        || (fault.Amount > 0 && fault.Node.Number != plan.WrongClocks[0])
+                    );
                 Assert.False(isUnfair, $"{fault}");
             }
         }
@@ -93,13 +107,19 @@ public sealed class RunPropertyTests
         RunVerdict Check(RunCase run)
         {
             runs++;
-            if (run.Schedule.Events.Any(fault => fault.Kind == FaultKind.Wipe)) return verdict;
+            if (run.Schedule.Events.Any(fault => fault.Kind == FaultKind.Wipe))
+                return verdict;
             return run.Schedule.Events.Any(fault => fault.Kind == FaultKind.LosePower) ? other : RunVerdict.Passed;
         }
 
-        ulong replay = Enumerable.Range(1, 200).Select(number => (ulong)number).First(number =>
-            RunProperty.Draw(number).Schedule.Events is { Count: > 40 } events
-            && events.Any(fault => fault.Kind == FaultKind.Wipe) && events.Any(fault => fault.Kind == FaultKind.LosePower));
+        ulong replay = Enumerable
+            .Range(1, 200)
+            .Select(number => (ulong)number)
+            .First(number =>
+                RunProperty.Draw(number).Schedule.Events is { Count: > 40 } events
+                && events.Any(fault => fault.Kind == FaultKind.Wipe)
+                && events.Any(fault => fault.Kind == FaultKind.LosePower)
+            );
         PropertyFailure failure = RunProperty.FindFailure(replay, 1_000, Check)!;
         Assert.Equal(RunProperty.Draw(replay).ToText(), failure.First.ToText());
         Assert.Equal([FaultKind.Wipe], failure.Smallest.Schedule.Events.Select(fault => fault.Kind));
@@ -116,7 +136,8 @@ public sealed class RunPropertyTests
 
     private static IEnumerable<RunCase> Generate(ulong count)
     {
-        for (ulong replay = 1; replay <= count; replay++) yield return RunProperty.Draw(replay);
+        for (ulong replay = 1; replay <= count; replay++)
+            yield return RunProperty.Draw(replay);
     }
 
     private static bool Exists(FaultTarget target, SeedPlan plan) =>

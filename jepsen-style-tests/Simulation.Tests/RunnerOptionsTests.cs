@@ -45,13 +45,22 @@ public sealed class RunnerOptionsTests
     public void ValidOptionsAreAccepted()
     {
         string file = Path.GetTempFileName();
-        Assert.Equal((5UL, 9UL, 3), Parse("--seeds 5 --first 9 --workers 3") is var many ? (many.Seeds!.Value, many.First!.Value, many.Workers) : default);
+        Assert.Equal(
+            (5UL, 9UL, 3),
+            Parse("--seeds 5 --first 9 --workers 3") is var many ? (many.Seeds!.Value, many.First!.Value, many.Workers) : default
+        );
         Assert.Equal(0.5, Parse("--minutes 0.5").Minutes);
         Assert.Equal(7UL, Parse("--fixed 7").Fixed);
-        Assert.Equal((3UL, 9UL), Parse("--property 3 --replay 9 --seeds 2") is var made ? (made.Property!.Value, made.Replay!.Value) : default);
+        Assert.Equal(
+            (3UL, 9UL),
+            Parse("--property 3 --replay 9 --seeds 2") is var made ? (made.Property!.Value, made.Replay!.Value) : default
+        );
         Assert.Equal((0UL, true), Parse("--seed 0 --verbose") is var one ? (one.Seed!.Value, one.Verbose) : default);
         Assert.Equal((file, true), Parse($"--schedule {file} --verbose") is var left ? (left.Schedule, left.Verbose) : default);
-        Assert.Equal((file, 8UL), Parse($"--seed 8 --schedule {file}") is var other ? (other.Schedule, other.Seed!.Value) : default);
+        Assert.Equal(
+            (file, 8UL),
+            Parse($"--seed 8 --schedule {file}") is var other ? (other.Schedule, other.Seed!.Value) : default
+        );
         Assert.Equal("12", Parse("--shrink 12").Shrink);
         Assert.Equal(["A", "B"], Parse("--mutants A B --plain").MutantNames);
         Assert.True(Parse("--mutants --plain").Plain);

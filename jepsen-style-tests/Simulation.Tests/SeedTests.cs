@@ -28,7 +28,9 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.True(totals.Pages.HighestIndex > 1_000, "pages must be compared at high log indexes");
         Assert.Equal(totals.Passed, totals.Tally.RunsThatEvict);
         Assert.True(totals.Pages.Checkpoints > 0, "checkpoint pages must be compared");
-        Assert.All(Enum.GetValues<NetworkEffect>(), kind => Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1));
+        Assert.All(Enum.GetValues<NetworkEffect>(), kind =>
+            Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1)
+        );
         Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients go on while a majority alone is healed");
     }
 
@@ -43,9 +45,11 @@ public sealed class SeedTests(ITestOutputHelper output)
         for (ulong seed = 1; missing.Count > 0 && seed <= 500; seed++)
         {
             FaultSchedule schedule = FaultSchedule.Draw(SeedPlan.Draw(new RandomStreams(seed)), new RandomStreams(seed));
-            if (!schedule.Events.Any(fault => missing.Contains(fault.Kind))) continue;
+            if (!schedule.Events.Any(fault => missing.Contains(fault.Kind)))
+                continue;
             SeedOutcome here = SeedOutcome.Of(seed, () => new SeedRun(seed));
-            if (!missing.Overlaps(here.Faults.Keys)) continue;
+            if (!missing.Overlaps(here.Faults.Keys))
+                continue;
             missing.ExceptWith(here.Faults.Keys);
             string there = await HashOfAnotherProcessAsync(seed);
             Assert.StartsWith($"hash {here.Hash:x16}, {here.Events} events", there, StringComparison.Ordinal);
@@ -58,7 +62,8 @@ public sealed class SeedTests(ITestOutputHelper output)
     {
         string simulation = Path.Combine(AppContext.BaseDirectory, "RaftQueue.Simulation.dll");
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, UseShellExecute = false };
-        foreach (string argument in (string[])[simulation, "--seed", seed.ToString(CultureInfo.InvariantCulture)]) start.ArgumentList.Add(argument);
+        foreach (string argument in (string[])[simulation, "--seed", seed.ToString(CultureInfo.InvariantCulture)])
+            start.ArgumentList.Add(argument);
         using Process process = Process.Start(start)!;
         string text = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();

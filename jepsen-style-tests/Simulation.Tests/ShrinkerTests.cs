@@ -56,7 +56,9 @@ public sealed class ShrinkerTests
         (smallest, _) = Shrinker.Reduce(run, static candidate => candidate.Schedule.Events.Count >= 1, 10_000);
         Assert.Equal((3, 1), (smallest.Plan.Nodes, smallest.Plan.Shards));
         Assert.Equal(1, smallest.Workload.Shards);
-        Assert.All(smallest.Schedule.Events, fault => Assert.True(fault.Node.IsLeader ? fault.Node.Number == 0 : fault.Node.Number <= 3));
+        Assert.All(smallest.Schedule.Events, fault =>
+            Assert.True(fault.Node.IsLeader ? fault.Node.Number == 0 : fault.Node.Number <= 3)
+        );
     }
 
     [Fact]

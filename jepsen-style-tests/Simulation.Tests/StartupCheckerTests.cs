@@ -23,7 +23,8 @@ public sealed class StartupCheckerTests : IDisposable
         _budget = new CorruptionBudget(_cluster, shards: 1);
         _checker = new StartChecker(_budget, new DiskWatch(_cluster));
         _cluster.StartAll();
-        for (int i = 0; i < 5; i++) _cluster.Enqueue(_cluster.AwaitLeader(), "work", $"{i}");
+        for (int i = 0; i < 5; i++)
+            _cluster.Enqueue(_cluster.AwaitLeader(), "work", $"{i}");
         _cluster.AwaitSameState();
         _budget.Observe();
         _cluster.Crash(One, CrashMode.ProcessDeath);
@@ -64,7 +65,15 @@ public sealed class StartupCheckerTests : IDisposable
         One.BeginLife();
         var fails = new NodeStartException("no", new Storage.StorageCorruptedException("a log"));
         AssertViolation(() => _checker.CheckFailure(One, fails, mayCrash: true), "failed to start, and its disk gives no reason");
-        AssertViolation(() => _checker.CheckFailure(One, new NodeStartException("no", new DiskException("write", "/data/x", 5)), mayCrash: true), "gives no reason");
+        AssertViolation(
+            () =>
+                _checker.CheckFailure(
+                    One,
+                    new NodeStartException("no", new DiskException("write", "/data/x", 5)),
+                    mayCrash: true
+                ),
+            "gives no reason"
+        );
     }
 
     [Fact]
@@ -84,7 +93,8 @@ public sealed class StartupCheckerTests : IDisposable
     public void ReportingCorruptionThatWasNotInjectedIsAViolation()
     {
         // Write as a node would, so that the simulator records no corruption.
-        using (IDiskFile file = One.Disk.Open(Segment(), create: false)) file.WriteAt(4_096, new byte[4_096]);
+        using (IDiskFile file = One.Disk.Open(Segment(), create: false))
+            file.WriteAt(4_096, new byte[4_096]);
         AssertViolation(() => Starts(), "reports a corrupted log although no fault was injected");
     }
 
@@ -97,17 +107,22 @@ public sealed class StartupCheckerTests : IDisposable
         _cluster.AwaitLeader().Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         _cluster.RunUntil(() => One.Node!.Status().Shards[0].Checkpoint.Index != LogIndex.Zero, "a checkpoint is written");
         _cluster.Crash(One, CrashMode.ProcessDeath);
-        for (long block = 2; block * BlockBytes < One.Disk.UsedLengthOf(Checkpoint); block++) One.Disk.FlipBit(Checkpoint, (block * BlockBytes) + 30, 1);
+        for (long block = 2; block * BlockBytes < One.Disk.UsedLengthOf(Checkpoint); block++)
+            One.Disk.FlipBit(Checkpoint, (block * BlockBytes) + 30, 1);
         _budget.RecordCorruption(One, CorruptedParts.Checkpoints);
         byte[] before = One.Disk.ReadAll(Checkpoint);
         Starts();
         Assert.Contains(One.Node!.Parts.Files[new ShardId(0)].Corruptions, corruption => corruption.CheckpointIndex is not null);
         _cluster.Crash(One, CrashMode.ProcessDeath);
-        using (IDiskFile file = One.Disk.Open(Checkpoint, create: false)) file.WriteAt(0, before);
+        using (IDiskFile file = One.Disk.Open(Checkpoint, create: false))
+            file.WriteAt(0, before);
         _checker.BeforeStart(One);
         _cluster.Start(One);
         One.Damaged = CorruptedParts.None; // no corruption was injected since the last start
-        AssertViolation(() => new StartChecker(_budget, new DiskWatch(_cluster)).CheckSuccess(One), "has a corrupted checkpoint although no fault was injected");
+        AssertViolation(
+            () => new StartChecker(_budget, new DiskWatch(_cluster)).CheckSuccess(One),
+            "has a corrupted checkpoint although no fault was injected"
+        );
         Assert.False(_checker.CheckSuccess(One));
     }
 
@@ -118,7 +133,8 @@ public sealed class StartupCheckerTests : IDisposable
         return _checker.CheckSuccess(One);
     }
 
-    private string Segment() => $"/data/wal/{One.Disk.ListFiles("/data/wal").First(name => name.EndsWith(".seg", StringComparison.Ordinal))}";
+    private string Segment() =>
+        $"/data/wal/{One.Disk.ListFiles("/data/wal").First(name => name.EndsWith(".seg", StringComparison.Ordinal))}";
 
     private void Flip(string path, CorruptedParts part)
     {

@@ -10,7 +10,10 @@ public sealed class StateDivergenceFaultTests
     private const long SecondNs = 1_000_000_000;
 
     /// <summary>Several attempts to flip a bit. The flip happens only once, at a time when no entry is in flight.</summary>
-    private static readonly string[] BitFlips = [.. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=SpoilState node=n1 for=1000")];
+    private static readonly string[] BitFlips =
+    [
+        .. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=SpoilState node=n1 for=1000"),
+    ];
 
     /// <summary>
     /// The third node is down for longer than the other two wait for it. Both stop, are restarted by their supervisor, reapply
@@ -63,7 +66,8 @@ public sealed class StateDivergenceFaultTests
         using var cluster = new SimulatedCluster(3, 1, seed: 62);
         var budget = new CorruptionBudget(cluster, shards: 1);
         cluster.StartAll();
-        for (int i = 0; i < 5; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
+        for (int i = 0; i < 5; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
         cluster.AwaitSameState();
         Assert.Null(budget.Refuses(cluster[2]));
         Assert.Null(cluster.CorruptedStates.Flip(cluster[1], new Primitives.ShardId(0)));
@@ -86,7 +90,12 @@ public sealed class StateDivergenceFaultTests
             MaxOpenReads = 65_536,
             MaxQueuedBytes = 1L << 25,
         };
-        var run = new SeedRun(seed, plan, FaultSchedule.Parse(string.Join('\n', faults)), new Workload(1, Clients: 5, Queues: 2, ThinkMs: 40, BigPercent: 11));
+        var run = new SeedRun(
+            seed,
+            plan,
+            FaultSchedule.Parse(string.Join('\n', faults)),
+            new Workload(1, Clients: 5, Queues: 2, ThinkMs: 40, BigPercent: 11)
+        );
         run.Run();
         Assert.True(run.Findings.All.Count == 0, $"{string.Join('\n', run.Findings.All)}\n{run.Findings.Report}");
         return run;
@@ -98,7 +107,10 @@ public sealed class StateDivergenceFaultTests
     private static IEnumerable<Operation> Served(SeedRun run, int fromSecond, int toSecond)
     {
         long begin = run.History.Operations[0].InvokedNs;
-        return run.History.Operations.Where(operation => operation is { Stale: false, End: OperationEnd.Applied }
-            && operation.ReturnedNs >= begin + (fromSecond * SecondNs) && operation.ReturnedNs <= begin + (toSecond * SecondNs));
+        return run.History.Operations.Where(operation =>
+            operation is { Stale: false, End: OperationEnd.Applied }
+            && operation.ReturnedNs >= begin + (fromSecond * SecondNs)
+            && operation.ReturnedNs <= begin + (toSecond * SecondNs)
+        );
     }
 }

@@ -16,7 +16,12 @@ public sealed class WorkloadTests
     [Fact]
     public void EveryKindOfStepIsGenerated()
     {
-        Workload workload = Draw(7) with { Burst = Burst.Draw(new RandomStreams(7).Open("burst")), Operates = true, HasSchedules = true };
+        Workload workload = Draw(7) with
+        {
+            Burst = Burst.Draw(new RandomStreams(7).Open("burst")),
+            Operates = true,
+            HasSchedules = true,
+        };
         IEnumerable<StepKind> generated = workload.Steps(600_000, new RandomStreams(7)).Select(step => step.Kind).Distinct();
         Assert.Equal(Enum.GetValues<StepKind>().Order(), generated.Order());
     }
@@ -29,7 +34,8 @@ public sealed class WorkloadTests
         int[] omitted = [all[0].Number, all[2].Number];
         Assert.Equal(
             all.Where(step => !omitted.Contains(step.Number)),
-            (generated with { LeftOut = omitted }).Steps(DurationMs, new RandomStreams(7)));
+            (generated with { LeftOut = omitted }).Steps(DurationMs, new RandomStreams(7))
+        );
     }
 
     private static Workload Draw(ulong seed)

@@ -26,12 +26,14 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
     /// </summary>
     private const long StaggerMicroseconds = 250;
 
-    public static Burst Draw(SplitMix64 random) => new(
-        AtMs: 3_000 + random.NextBelow(25_000),
-        Jobs: 700 + (int)random.NextBelow(60),
-        DueMs: 800 + random.NextBelow(800),
-        LifeMs: 300 + random.NextBelow(1_000),
-        KeepMs: 200 + random.NextBelow(1_000));
+    public static Burst Draw(SplitMix64 random) =>
+        new(
+            AtMs: 3_000 + random.NextBelow(25_000),
+            Jobs: 700 + (int)random.NextBelow(60),
+            DueMs: 800 + random.NextBelow(800),
+            LifeMs: 300 + random.NextBelow(1_000),
+            KeepMs: 200 + random.NextBelow(1_000)
+        );
 
     /// <summary>
     /// Returns whether the settings can hold a burst. A state with little capacity would accept one batch and then reject
@@ -61,13 +63,16 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
     {
         if (client == 0)
         {
-            for (int i = 0; i < Batches; i++) yield return StepKind.BurstEnqueue;
+            for (int i = 0; i < Batches; i++)
+                yield return StepKind.BurstEnqueue;
         }
 
-        if (client >= Clients - 2) yield return StepKind.BurstWait;
+        if (client >= Clients - 2)
+            yield return StepKind.BurstWait;
         foreach (StepKind kind in (StepKind[])[StepKind.BurstDue, StepKind.BurstEnd, StepKind.BurstForget])
         {
-            for (int i = 0; i < StepsAtATime; i++) yield return kind;
+            for (int i = 0; i < StepsAtATime; i++)
+                yield return kind;
         }
     }
 }

@@ -43,7 +43,8 @@ internal sealed class CallReport
             others = clientCalls.TakeLast(LastCalls).Concat(calls.TakeLast(LastCalls));
         }
 
-        if (named.Count > 0) _title += " (> marks those named in the findings)";
+        if (named.Count > 0)
+            _title += " (> marks those named in the findings)";
         Calls = [.. named.Concat(others).DistinctBy(call => call.Id).OrderBy(call => call.InvokedNs)];
         long[] ends = [.. named.Select(call => call.ReturnedNs).Where(ns => ns != long.MaxValue)];
         EndedMicroseconds = ends.Length == 0 ? null : Microseconds(ends.Max());
@@ -64,10 +65,26 @@ internal sealed class CallReport
         foreach (Operation call in Calls)
         {
             string caller = $"{Mark(call)}#{call.Id} {CallText.Client(call)}";
-            marks.Add(new TimelineEntry(Microseconds(call.InvokedNs), call.InvokedNs, 0, $"{caller} calls node {call.Node}: {call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}{(call.Job is { } job ? $" job {job.Sequence}" : "")}"));
-            if (call.ReturnedNs == long.MaxValue) continue;
-            string end = call.End switch { OperationEnd.Info => "no response", OperationEnd.NotApplied => $"{call.Refusal}", _ => $"{call.Code} at {call.Index}" };
-            marks.Add(new TimelineEntry(Microseconds(call.ReturnedNs), call.ReturnedNs, 0, $"{caller} from node {call.Node}: {end}"));
+            marks.Add(
+                new TimelineEntry(
+                    Microseconds(call.InvokedNs),
+                    call.InvokedNs,
+                    0,
+                    $"{caller} calls node {call.Node}: "
+                        + $"{call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}{(call.Job is { } job ? $" job {job.Sequence}" : "")}"
+                )
+            );
+            if (call.ReturnedNs == long.MaxValue)
+                continue;
+            string end = call.End switch
+            {
+                OperationEnd.Info => "no response",
+                OperationEnd.NotApplied => $"{call.Refusal}",
+                _ => $"{call.Code} at {call.Index}",
+            };
+            marks.Add(
+                new TimelineEntry(Microseconds(call.ReturnedNs), call.ReturnedNs, 0, $"{caller} from node {call.Node}: {end}")
+            );
         }
 
         return marks;
@@ -82,7 +99,11 @@ internal sealed class CallReport
         foreach (Operation call in Calls)
         {
             string end = call.ReturnedNs == long.MaxValue ? "the end" : string.Create(culture, $"{call.ReturnedNs / 1e6:F3}");
-            text.Append(culture, $"\n{Mark(call),2}#{call.Id,-5} {call.InvokedNs / 1e6:F3} to {end}  {CallText.Client(call)}, node {call.Node}: {CallText.Request(call)}");
+            text.Append(
+                culture,
+                $"\n{Mark(call), 2}#{call.Id, -5} {call.InvokedNs / 1e6:F3} to {end}  {CallText.Client(call)}, "
+                    + $"node {call.Node}: {CallText.Request(call)}"
+            );
             text.Append(culture, $"\n           {CallText.Response(call)}");
         }
 
@@ -99,8 +120,10 @@ internal sealed class CallReport
         for (int at = text.IndexOf('#', StringComparison.Ordinal); at >= 0; at = text.IndexOf('#', at + 1))
         {
             int end = at + 1;
-            while (end < text.Length && char.IsAsciiDigit(text[end])) end++;
-            if (int.TryParse(text.AsSpan(at + 1, end - at - 1), NumberStyles.None, CultureInfo.InvariantCulture, out int number)) yield return number;
+            while (end < text.Length && char.IsAsciiDigit(text[end]))
+                end++;
+            if (int.TryParse(text.AsSpan(at + 1, end - at - 1), NumberStyles.None, CultureInfo.InvariantCulture, out int number))
+                yield return number;
         }
     }
 
@@ -111,11 +134,21 @@ internal sealed class CallReport
     private static IEnumerable<Operation> Related(IReadOnlyList<Operation> calls, List<Operation> named)
     {
         HashSet<(ShardId Shard, ulong Sequence)> jobs = [.. named.SelectMany(Jobs)];
-        HashSet<(ShardId Shard, string? Key)> keys = [.. named.Where(call => call.IdempotencyKey is not null).Select(call => (call.Shard, call.IdempotencyKey))];
+        HashSet<(ShardId Shard, string? Key)> keys =
+        [
+            .. named.Where(call => call.IdempotencyKey is not null).Select(call => (call.Shard, call.IdempotencyKey)),
+        ];
         HashSet<(string Queue, string Key)> unique = [.. named.SelectMany(UniqueKeys)];
         bool IsClose(Operation call) => keys.Contains((call.Shard, call.IdempotencyKey)) || Jobs(call).Any(jobs.Contains);
         return calls
-            .Select(call => (Call: call, Rank: IsClose(call) ? 0 : UniqueKeys(call).Any(unique.Contains) ? 1 : 2))
+            .Select(call =>
+                (
+                    Call: call,
+                    Rank: IsClose(call) ? 0
+                    : UniqueKeys(call).Any(unique.Contains) ? 1
+                    : 2
+                )
+            )
             .Where(pair => pair.Rank < 2)
             .OrderBy(pair => pair.Rank)
             .ThenBy(pair => named.Min(call => Math.Abs(call.InvokedNs - pair.Call.InvokedNs)))
@@ -126,13 +159,16 @@ internal sealed class CallReport
 
     private static IEnumerable<(ShardId Shard, ulong Sequence)> Jobs(Operation call)
     {
-        if (call.Job is { } job) yield return (job.Shard, job.Sequence);
+        if (call.Job is { } job)
+            yield return (job.Shard, job.Sequence);
         foreach (RequestedJob asked in call.Jobs)
         {
-            if (asked.Job is { } created) yield return (created.Shard, created.Sequence);
+            if (asked.Job is { } created)
+                yield return (created.Shard, created.Sequence);
         }
 
-        foreach (Grant grant in call.Grants) yield return (grant.Job.Shard, grant.Job.Sequence);
+        foreach (Grant grant in call.Grants)
+            yield return (grant.Job.Shard, grant.Job.Sequence);
     }
 
     private static IEnumerable<(string Queue, string Key)> UniqueKeys(Operation call) =>

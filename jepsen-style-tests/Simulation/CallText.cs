@@ -16,7 +16,8 @@ internal static class CallText
 
     public static string Invocation(Operation call) => $"#{call.Id} {Client(call)} calls node {call.Node}: {Request(call)}";
 
-    public static string Completion(Operation call) => $"#{call.Id} {Client(call)} from node {call.Node}, {call.Kind}: {Response(call)}";
+    public static string Completion(Operation call) =>
+        $"#{call.Id} {Client(call)} from node {call.Node}, {call.Kind}: {Response(call)}";
 
     public static string Client(Operation call) => call.Client < 0 ? "the final drain" : $"client {call.Client}";
 
@@ -25,19 +26,29 @@ internal static class CallText
         var words = new List<string> { $"{call.Kind}" };
         void Add(bool isGiven, FormattableString text)
         {
-            if (isGiven) words.Add(text.ToString(CultureInfo.InvariantCulture));
+            if (isGiven)
+                words.Add(text.ToString(CultureInfo.InvariantCulture));
         }
 
-        Add(call.Queues.Count > 0 || call.Queue.Length > 0, $"{(call.Queues.Count > 0 ? string.Join(' ', call.Queues) : call.Queue)}");
+        Add(
+            call.Queues.Count > 0 || call.Queue.Length > 0,
+            $"{(call.Queues.Count > 0 ? string.Join(' ', call.Queues) : call.Queue)}"
+        );
         Add(call.Shard.Value > 0, $"in shard {call.Shard}");
         Add(call.Schedule is not null, $"schedule {call.Schedule} {(call.EveryMs is null ? "" : $"every {call.EveryMs} ms")}");
         Add(call.Filter is not null, $"{call.Action} of {call.Filter}");
-        Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}");
+        Add(
+            call.Jobs.Count > 0,
+            $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}"
+        );
         Add(call.Job is not null, $"job {call.Job?.Sequence}");
         Add(call.Rows.Count > 0, $"with {call.Rows.Count} leases, #{call.Id + 1} to #{call.Id + call.Rows.Count}");
         Add(call.Fence > 0, $"lease {call.Fence}");
         Add(call.Worker.Length > 0, $"as {call.Worker}");
-        Add(call.DelayMs is not null, $"{(call.Kind is OperationKind.Lease or OperationKind.Extend ? "for" : "delayed by")} {call.DelayMs} ms");
+        Add(
+            call.DelayMs is not null,
+            $"{(call.Kind is OperationKind.Lease or OperationKind.Extend ? "for" : "delayed by")} {call.DelayMs} ms"
+        );
         Add(call.RunAtMs is not null, $"to run at {call.RunAtMs}");
         Add(call.PullAheadMs > 0, $"up to {call.PullAheadMs} ms ahead");
         Add(call.WaitMs > 0, $"waiting {call.WaitMs} ms");
@@ -51,30 +62,42 @@ internal static class CallText
         return string.Join(' ', words);
     }
 
-    public static string Response(Operation call) => call.End switch
-    {
-        OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
-        OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
-        OperationEnd.NotApplied => $"refused, {call.Refusal}",
-        _ when call.Answer is null => $"{call.Code} at {call.Index}{Status(call)}",
-        _ when call.Kind is OperationKind.Read or OperationKind.ReadQueue or OperationKind.ListQueues or OperationKind.ReadOperation =>
-            $"at {call.Index}: {Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength)}",
-        _ => Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength),
-    };
+    public static string Response(Operation call) =>
+        call.End switch
+        {
+            OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
+            OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
+            OperationEnd.NotApplied => $"refused, {call.Refusal}",
+            _ when call.Answer is null => $"{call.Code} at {call.Index}{Status(call)}",
+            _ when call.Kind
+                    is OperationKind.Read
+                        or OperationKind.ReadQueue
+                        or OperationKind.ListQueues
+                        or OperationKind.ReadOperation =>
+                $"at {call.Index}: {Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength)}",
+            _ => Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength),
+        };
 
     private static string Status(Operation call) => call.IsOnLease && call.Rows.Count == 0 ? $": {call.Status}" : "";
 
     private static string Job(RequestedJob job)
     {
         string text = job.Payload.Length == 0 ? "no payload" : Truncate(job.Payload, MaxPayloadLength);
-        if (job.UniqueKey is not null) text += $" with unique key {job.UniqueKey} until {job.Until}";
-        if (job.Until == UniqueUntil.Window) text += string.Create(CultureInfo.InvariantCulture, $" of {job.WindowMs} ms");
-        if (job.DelayMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" delayed by {job.DelayMs} ms");
-        if (job.RunAtMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" to run at {job.RunAtMs}");
-        if (job.ExpireAfterMs is not null) text += string.Create(CultureInfo.InvariantCulture, $" expiring after {job.ExpireAfterMs} ms");
+        if (job.UniqueKey is not null)
+            text += $" with unique key {job.UniqueKey} until {job.Until}";
+        if (job.Until == UniqueUntil.Window)
+            text += string.Create(CultureInfo.InvariantCulture, $" of {job.WindowMs} ms");
+        if (job.DelayMs is not null)
+            text += string.Create(CultureInfo.InvariantCulture, $" delayed by {job.DelayMs} ms");
+        if (job.RunAtMs is not null)
+            text += string.Create(CultureInfo.InvariantCulture, $" to run at {job.RunAtMs}");
+        if (job.ExpireAfterMs is not null)
+            text += string.Create(CultureInfo.InvariantCulture, $" expiring after {job.ExpireAfterMs} ms");
         return text;
     }
 
     private static string Truncate(string text, int maxLength) =>
-        text.Length <= maxLength ? text : string.Create(CultureInfo.InvariantCulture, $"{text[..maxLength]}... ({text.Length - maxLength} more characters)");
+        text.Length <= maxLength
+            ? text
+            : string.Create(CultureInfo.InvariantCulture, $"{text[..maxLength]}... ({text.Length - maxLength} more characters)");
 }

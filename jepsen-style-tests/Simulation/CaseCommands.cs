@@ -30,7 +30,8 @@ internal static class CaseCommands
     public static int Replay(RunCase run, string path, bool verbose)
     {
         using SeedRun prepared = run.Prepare();
-        if (verbose) prepared.Watch = Console.WriteLine;
+        if (verbose)
+            prepared.Watch = Console.WriteLine;
         var verdict = RunVerdict.Of(prepared);
         Console.WriteLine(verdict.Failed ? Describe(run, verdict, path) : $"{run}\npasses");
         return verdict.Failed ? 1 : 0;
@@ -47,10 +48,14 @@ internal static class CaseCommands
     public static string PathOf(string name) => Path.Combine(AppContext.BaseDirectory, name);
 
     /// <summary>Returns the headline of a failure followed by its details.</summary>
-    public static string Describe(RunCase run, RunVerdict verdict, string path) => $"fails: {verdict.Headline}\n{Details(run, verdict, path)}";
+    public static string Describe(RunCase run, RunVerdict verdict, string path) =>
+        $"fails: {verdict.Headline}\n{Details(run, verdict, path)}";
 
     /// <summary>Returns the replay command, a description of the run and the failure report.</summary>
-    public static string Details(RunCase run, RunVerdict verdict, string path) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --schedule {path}\n{run}\n{verdict.Describe()}");
+    public static string Details(RunCase run, RunVerdict verdict, string path) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --schedule {path}\n{run}\n"
+                + $"{verdict.Describe()}"
+        );
 }

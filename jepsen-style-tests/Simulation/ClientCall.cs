@@ -18,8 +18,10 @@ internal sealed class ClientCall(Operation operation, Node node, CancellationTok
 
     public void RecordResponse()
     {
-        if (Command is not null) ClientResponses.Record(operation, Command.GetAwaiter().GetResult());
-        else ClientResponses.Record(operation, Read!.GetAwaiter().GetResult());
+        if (Command is not null)
+            ClientResponses.Record(operation, Command.GetAwaiter().GetResult());
+        else
+            ClientResponses.Record(operation, Read!.GetAwaiter().GetResult());
     }
 
     /// <summary>Closes the client's connection, which the node observes as a cancellation.</summary>

@@ -14,25 +14,50 @@ internal static class ClientCommands
     /// <summary>The size limit for the jobs in a lease response. With a limit of 0, one job is returned.</summary>
     public const long LeaseBytes = 8 << 20;
 
-    public static byte[] Enqueue(Operation operation, IReadOnlyList<PlainJob> jobs) => Encode((in MessagePackWriter writer) =>
-    {
-        EnqueueCommand.WriteStart(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue), jobs.Count == 1 && !operation.IsList, jobs.Count);
-        foreach (PlainJob job in jobs) job.Write(writer);
-    });
+    public static byte[] Enqueue(Operation operation, IReadOnlyList<PlainJob> jobs) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+            {
+                EnqueueCommand.WriteStart(
+                    writer,
+                    Envelope(operation),
+                    Encoding.UTF8.GetBytes(operation.Queue),
+                    jobs.Count == 1 && !operation.IsList,
+                    jobs.Count
+                );
+                foreach (PlainJob job in jobs)
+                    job.Write(writer);
+            }
+        );
 
-    public static byte[] Lease(Operation operation, IReadOnlyList<string> queues, int maxJobs, long maxBytes = LeaseBytes) => Encode((in MessagePackWriter writer) =>
-    {
-        LeaseCommand.WriteStart(writer, Envelope(operation), queues.Count);
-        foreach (string queue in queues) writer.WriteString(Encoding.UTF8.GetBytes(queue));
-        LeaseCommand.WriteEnd(writer, maxJobs, operation.DelayMs, Encoding.UTF8.GetBytes(operation.Worker), operation.PullAheadMs, maxBytes);
-    });
+    public static byte[] Lease(Operation operation, IReadOnlyList<string> queues, int maxJobs, long maxBytes = LeaseBytes) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+            {
+                LeaseCommand.WriteStart(writer, Envelope(operation), queues.Count);
+                foreach (string queue in queues)
+                    writer.WriteString(Encoding.UTF8.GetBytes(queue));
+                LeaseCommand.WriteEnd(
+                    writer,
+                    maxJobs,
+                    operation.DelayMs,
+                    Encoding.UTF8.GetBytes(operation.Worker),
+                    operation.PullAheadMs,
+                    maxBytes
+                );
+            }
+        );
 
     /// <summary>Encodes a call on leases.</summary>
-    public static byte[] Tokens(Operation operation, IReadOnlyList<ModelItem> items) => Encode((in MessagePackWriter writer) =>
-    {
-        TokenCommand.WriteStart(writer, Envelope(operation), items.Count);
-        foreach (ModelItem item in items) WriteItem(writer, operation.Kind, item);
-    });
+    public static byte[] Tokens(Operation operation, IReadOnlyList<ModelItem> items) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+            {
+                TokenCommand.WriteStart(writer, Envelope(operation), items.Count);
+                foreach (ModelItem item in items)
+                    WriteItem(writer, operation.Kind, item);
+            }
+        );
 
     private static void WriteItem(in MessagePackWriter writer, OperationKind kind, ModelItem item)
     {
@@ -40,7 +65,12 @@ internal static class ClientCommands
         switch (kind)
         {
             case OperationKind.Ack:
-                new AckItem { Lease = lease, Result = Utf8(item.Text), FollowUps = ModelFollowUp.Encode(item.FollowUps) }.Write(writer);
+                new AckItem
+                {
+                    Lease = lease,
+                    Result = Utf8(item.Text),
+                    FollowUps = ModelFollowUp.Encode(item.FollowUps),
+                }.Write(writer);
                 break;
             case OperationKind.Nack:
                 new NackItem
@@ -53,7 +83,12 @@ internal static class ClientCommands
                 }.Write(writer);
                 break;
             case OperationKind.Extend:
-                new ExtendItem { Lease = lease, LeaseMs = item.LeaseMs, Progress = Utf8(item.Text) }.Write(writer);
+                new ExtendItem
+                {
+                    Lease = lease,
+                    LeaseMs = item.LeaseMs,
+                    Progress = Utf8(item.Text),
+                }.Write(writer);
                 break;
             case OperationKind.Release:
                 new ReleaseItem { Lease = lease, DelayMs = item.DelayMs }.Write(writer);
@@ -75,41 +110,64 @@ internal static class ClientCommands
     }
 
     /// <summary>Encodes a cancel or retry of one job.</summary>
-    public static byte[] CancelOrRetry(Operation operation) => Encode((in MessagePackWriter writer) =>
-        CancelOrRetryCommand.Write(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion));
+    public static byte[] CancelOrRetry(Operation operation) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                CancelOrRetryCommand.Write(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion)
+        );
 
-    public static byte[] Change(Operation operation, ChangedFields fields, PlainJob job) => Encode((in MessagePackWriter writer) =>
-    {
-        ChangeCommand.WriteStart(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion, fields);
-        job.Write(writer);
-    });
+    public static byte[] Change(Operation operation, ChangedFields fields, PlainJob job) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+            {
+                ChangeCommand.WriteStart(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion, fields);
+                job.Write(writer);
+            }
+        );
 
     /// <summary>Encodes a purge, redrive, pause or resume.</summary>
-    public static byte[] QueueAction(Operation operation) => Encode((in MessagePackWriter writer) =>
-        QueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue)));
+    public static byte[] QueueAction(Operation operation) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                QueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue))
+        );
 
-    public static byte[] DeleteQueue(Operation operation, bool force) => Encode((in MessagePackWriter writer) =>
-        DeleteQueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue), force));
+    public static byte[] DeleteQueue(Operation operation, bool force) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                DeleteQueueCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(operation.Queue), force)
+        );
 
-    public static byte[] Bulk(Operation operation) => Encode((in MessagePackWriter writer) =>
-        BulkCommand.Write(writer, Envelope(operation), operation.Action, operation.Filter!.Encoded(), Utf8(operation.To)));
+    public static byte[] Bulk(Operation operation) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                BulkCommand.Write(writer, Envelope(operation), operation.Action, operation.Filter!.Encoded(), Utf8(operation.To))
+        );
 
     /// <summary>Encodes a command that sets a named limit, or removes it if <paramref name="limit"/> is null.</summary>
-    public static byte[] PutLimit(Operation operation, string name, Limit? limit) => Encode((in MessagePackWriter writer) =>
-        PutLimitCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(name), limit));
+    public static byte[] PutLimit(Operation operation, string name, Limit? limit) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                PutLimitCommand.Write(writer, Envelope(operation), Encoding.UTF8.GetBytes(name), limit)
+        );
 
-    public static byte[] PutQueue(Operation operation, SettingsPatch patch) => Encode((in MessagePackWriter writer) =>
-        PutQueueCommand.Write(
-            writer,
-            Envelope(operation),
-            Encoding.UTF8.GetBytes(operation.Queue),
-            patch.ReplaceAll,
-            Encode((in MessagePackWriter settings) => patch.Write(settings))));
+    public static byte[] PutQueue(Operation operation, SettingsPatch patch) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                PutQueueCommand.Write(
+                    writer,
+                    Envelope(operation),
+                    Encoding.UTF8.GetBytes(operation.Queue),
+                    patch.ReplaceAll,
+                    Encode((in MessagePackWriter settings) => patch.Write(settings))
+                )
+        );
 
     public static CommandEnvelope Envelope(Operation operation)
     {
         CommandEnvelope envelope = default;
-        if (operation.IdempotencyKey is not { } key) return envelope;
+        if (operation.IdempotencyKey is not { } key)
+            return envelope;
         envelope.ScopedKey = Hash(key);
         envelope.BodyHash = Hash(operation.KeyBody ?? "");
         return envelope;

@@ -10,7 +10,13 @@ namespace RaftQueue.Simulation;
 internal sealed partial class ClientRequests
 {
     private static readonly OperationKind[] OnBurstLeases =
-        [OperationKind.Ack, OperationKind.Nack, OperationKind.Extend, OperationKind.Release, OperationKind.Reschedule];
+    [
+        OperationKind.Ack,
+        OperationKind.Nack,
+        OperationKind.Extend,
+        OperationKind.Release,
+        OperationKind.Reschedule,
+    ];
 
     /// <summary>
     /// Enqueues one batch. All batches have the same due time. Every second job has a unique key, which is held for a window or
@@ -20,21 +26,23 @@ internal sealed partial class ClientRequests
     {
         long untilDueMs = UntilMs(burst.DueMs);
         var plain = new List<PlainJob>();
-        for (int i = 0; i < burst.Jobs; i++) plain.Add(BurstJob(burst, i, untilDueMs));
+        for (int i = 0; i < burst.Jobs; i++)
+            plain.Add(BurstJob(burst, i, untilDueMs));
         return BurstEnqueue(plain);
     }
 
-    private PlainJob BurstJob(Burst burst, int position, long untilDueMs) => new()
-    {
-        Payload = $"\"p{_step.Number}.{position}\"",
-        RunAtMs = cluster.Clock.WallUnixMs + untilDueMs,
-        Key = position % 2 == 0 ? $"b{_step.Number}.{position}" : null,
-        Until = position % 4 == 0 ? UniqueUntil.Window : UniqueUntil.Finished,
-        WindowMs = Math.Max(1, untilDueMs + burst.LifeMs),
-        MaxAttempts = 1,
-        ExpireAfterMs = burst.LifeMs,
-        KeepDeadMs = burst.KeepMs,
-    };
+    private PlainJob BurstJob(Burst burst, int position, long untilDueMs) =>
+        new()
+        {
+            Payload = $"\"p{_step.Number}.{position}\"",
+            RunAtMs = cluster.Clock.WallUnixMs + untilDueMs,
+            Key = position % 2 == 0 ? $"b{_step.Number}.{position}" : null,
+            Until = position % 4 == 0 ? UniqueUntil.Window : UniqueUntil.Finished,
+            WindowMs = Math.Max(1, untilDueMs + burst.LifeMs),
+            MaxAttempts = 1,
+            ExpireAfterMs = burst.LifeMs,
+            KeepDeadMs = burst.KeepMs,
+        };
 
     private ClientCall BurstEnqueue(List<PlainJob> plain)
     {
@@ -79,21 +87,29 @@ internal sealed partial class ClientRequests
     private ClientCall BurstUse(Burst burst)
     {
         long way = _random.NextBelow(9);
-        if (way < 2) return BurstLease(burst, 1 + (int)_random.NextBelow(3), waitMs: 0);
+        if (way < 2)
+            return BurstLease(burst, 1 + (int)_random.NextBelow(3), waitMs: 0);
         if (way < 5 && shared.AnyBurstGrant(_random) is { } grant)
             return OnLeases(OnBurstLeases[(int)_random.NextBelow(OnBurstLeases.Length)], [grant], OneIn(3) ? OwnKey : null);
-        if (way is 5 or 6 && shared.AnyBurstJob(_random) is { } job) return CancelOrRetry(OperationKind.Cancel, job, version: null);
-        PlainJob late = BurstJob(burst, position: 0, untilDueMs: 0) with { RunAtMs = null, OnConflict = (ConflictChoice)_random.NextBelow(3) };
-        return BurstEnqueue([.. Enumerable.Range(0, 1 + (int)_random.NextBelow(20)).Select(position => late with
+        if (way is 5 or 6 && shared.AnyBurstJob(_random) is { } job)
+            return CancelOrRetry(OperationKind.Cancel, job, version: null);
+        PlainJob late = BurstJob(burst, position: 0, untilDueMs: 0) with
         {
-            Payload = $"\"p{_step.Number}.{position}\"",
-            Key = TakenKey(burst),
-        })]);
+            RunAtMs = null,
+            OnConflict = (ConflictChoice)_random.NextBelow(3),
+        };
+        return BurstEnqueue([
+            .. Enumerable
+                .Range(0, 1 + (int)_random.NextBelow(20))
+                .Select(position => late with { Payload = $"\"p{_step.Number}.{position}\"", Key = TakenKey(burst) }),
+        ]);
     }
 
     /// <summary>Returns a unique key that a job of the initial batches holds, provided that its enqueue succeeded.</summary>
-    private string TakenKey(Burst burst) => $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
+    private string TakenKey(Burst burst) =>
+        $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
 
     /// <summary>Converts a time relative to the burst's first batch to milliseconds from now.</summary>
-    private long UntilMs(long ms) => ((shared.BurstSince(cluster.Clock.MonotonicMicroseconds) - cluster.Clock.MonotonicMicroseconds) / 1_000) + ms;
+    private long UntilMs(long ms) =>
+        ((shared.BurstSince(cluster.Clock.MonotonicMicroseconds) - cluster.Clock.MonotonicMicroseconds) / 1_000) + ms;
 }

@@ -19,18 +19,23 @@ internal sealed partial class ClientRequests
     {
         for (int i = 0; i < jobs.Count; i++)
         {
-            if (!OneIn(8)) continue;
+            if (!OneIn(8))
+                continue;
             var dependsOn = new List<Dependency>();
             for (int more = (int)_random.NextBelow(3); more >= 0; more--)
             {
-                if (i > 0 && OneIn(2)) dependsOn.Add(new Dependency { EarlierJob = (int)_random.NextBelow(i) });
-                else if (shared.AnyJob(_random) is ({ } job, _)) dependsOn.Add(Of(job));
+                if (i > 0 && OneIn(2))
+                    dependsOn.Add(new Dependency { EarlierJob = (int)_random.NextBelow(i) });
+                else if (shared.AnyJob(_random) is ({ } job, _))
+                    dependsOn.Add(Of(job));
             }
 
-            if (dependsOn.Count > 0) jobs[i] = jobs[i] with { DependsOn = dependsOn, RunsAfterFailure = OneIn(3) };
+            if (dependsOn.Count > 0)
+                jobs[i] = jobs[i] with { DependsOn = dependsOn, RunsAfterFailure = OneIn(3) };
         }
 
-        if (jobs.Count > 1 && OneIn(4)) MakeFragileChain(jobs);
+        if (jobs.Count > 1 && OneIn(4))
+            MakeFragileChain(jobs);
     }
 
     /// <summary>
@@ -44,9 +49,15 @@ internal sealed partial class ClientRequests
             1 => jobs[0] with { ExpireAfterMs = 1 + _random.NextBelow(500) },
             _ => jobs[0] with { IsDead = true, Error = "failed elsewhere", DependsOn = [], RunsAfterFailure = false },
         };
-        for (int i = 1; i < jobs.Count; i++) jobs[i] = jobs[i] with { DependsOn = [.. jobs[i].DependsOn, new Dependency { EarlierJob = i - 1 }] };
+        for (int i = 1; i < jobs.Count; i++)
+            jobs[i] = jobs[i] with { DependsOn = [.. jobs[i].DependsOn, new Dependency { EarlierJob = i - 1 }] };
     }
 
     private Dependency Of(JobId job) =>
-        new() { Sequence = OneIn(40) ? UnknownSequence : job.Sequence, Slot = job.Slot, Shard = job.Shard.Value };
+        new()
+        {
+            Sequence = OneIn(40) ? UnknownSequence : job.Sequence,
+            Slot = job.Slot,
+            Shard = job.Shard.Value,
+        };
 }

@@ -34,7 +34,8 @@ internal sealed partial class ClientRequests
         List<Grant> grants = [first];
         for (int more = 1 + (int)_random.NextBelow(4); more > 0 && TakeGrant() is { } other; more--)
         {
-            if (other.Job.Shard == first.Job.Shard && !grants.Exists(grant => grant.Job == other.Job)) grants.Add(other);
+            if (other.Job.Shard == first.Job.Shard && !grants.Exists(grant => grant.Job == other.Job))
+                grants.Add(other);
         }
 
         return grants;
@@ -42,7 +43,9 @@ internal sealed partial class ClientRequests
 
     private ClientCall OnLeases(OperationKind kind, List<Grant> grants, string? key)
     {
-        List<ModelItem> items = grants.ConvertAll(grant => Item(kind, grant, position: grants.IndexOf(grant), mayBeUnknown: grants.Count > 1));
+        List<ModelItem> items = grants.ConvertAll(grant =>
+            Item(kind, grant, position: grants.IndexOf(grant), mayBeUnknown: grants.Count > 1)
+        );
         if (grants.Count == 1)
         {
             Operation one = New(kind, grants[0].Queue, grants[0].Job, items[0].Token.Fence, key, item: items[0]);
@@ -53,23 +56,25 @@ internal sealed partial class ClientRequests
         Operation all = New(kind, grants[0].Queue, key: key, rows: rows);
         for (int i = 0; i < grants.Count; i++)
         {
-            rows.Add(new Operation
-            {
-                Id = all.Id + 1 + i,
-                Client = client,
-                Node = all.Node,
-                Kind = kind,
-                Shard = all.Shard,
-                InvokedNs = history.NextNs(),
-                Queue = grants[i].Queue,
-                Job = grants[i].Job,
-                Fence = items[i].Token.Fence,
-                DelayMs = kind == OperationKind.Extend ? items[i].LeaseMs : items[i].DelayMs,
-                RunAtMs = items[i].RunAtMs,
-                Dead = items[i].Dead,
-                NewPayload = items[i].Payload,
-                FollowUps = items[i].FollowUps,
-            });
+            rows.Add(
+                new Operation
+                {
+                    Id = all.Id + 1 + i,
+                    Client = client,
+                    Node = all.Node,
+                    Kind = kind,
+                    Shard = all.Shard,
+                    InvokedNs = history.NextNs(),
+                    Queue = grants[i].Queue,
+                    Job = grants[i].Job,
+                    Fence = items[i].Token.Fence,
+                    DelayMs = kind == OperationKind.Extend ? items[i].LeaseMs : items[i].DelayMs,
+                    RunAtMs = items[i].RunAtMs,
+                    Dead = items[i].Dead,
+                    NewPayload = items[i].Payload,
+                    FollowUps = items[i].FollowUps,
+                }
+            );
         }
 
         return Submit(all, ClientCommands.Tokens(all, items));
@@ -81,21 +86,26 @@ internal sealed partial class ClientRequests
         var item = new ModelItem(new LeaseToken(grant.Job, fence));
         string? text = OneIn(2) ? $"\"r{_step.Number}.{position} ✓\"" : null;
         long? delayMs = OneIn(2) ? _random.NextBelow(3_000) : null;
-        if (kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Reschedule && OneIn(4)) item = item with { FollowUps = FollowUps(position) };
+        if (kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Reschedule && OneIn(4))
+            item = item with { FollowUps = FollowUps(position) };
         return kind switch
         {
             OperationKind.Ack => item with { Text = text },
             OperationKind.Nack => item with { Text = text, DelayMs = delayMs, Dead = OneIn(10) },
             OperationKind.Extend => item with { Text = text, LeaseMs = 1 + _random.NextBelow(3_000) },
             OperationKind.Release => item with { DelayMs = delayMs },
-            _ => WithRescheduleChanges(OneIn(2) ? item with { DelayMs = delayMs ?? 0 } : item with { RunAtMs = SomeTime() }, position),
+            _ => WithRescheduleChanges(
+                OneIn(2) ? item with { DelayMs = delayMs ?? 0 } : item with { RunAtMs = SomeTime() },
+                position
+            ),
         };
     }
 
     private List<ModelFollowUp> FollowUps(int position)
     {
         var followUps = new List<ModelFollowUp>();
-        for (int i = (int)_random.NextBelow(3); i >= 0; i--) followUps.Add(new ModelFollowUp(AnyQueue(), Job((10 * position) + i)));
+        for (int i = (int)_random.NextBelow(3); i >= 0; i--)
+            followUps.Add(new ModelFollowUp(AnyQueue(), Job((10 * position) + i)));
         return followUps;
     }
 
@@ -105,8 +115,14 @@ internal sealed partial class ClientRequests
         bool bytes = changes && OneIn(3);
         return item with
         {
-            PayloadKind = !changes ? null : bytes ? PayloadKind.Bytes : PayloadKind.Json,
-            Payload = !changes ? null : bytes ? $"p{_step.Number}.{position}" : $"\"p{_step.Number}.{position}\"",
+            PayloadKind =
+                !changes ? null
+                : bytes ? PayloadKind.Bytes
+                : PayloadKind.Json,
+            Payload =
+                !changes ? null
+                : bytes ? $"p{_step.Number}.{position}"
+                : $"\"p{_step.Number}.{position}\"",
             ContentType = bytes && OneIn(2) ? "text/again" : null,
             Priority = OneIn(2) ? (int)_random.NextBelow(JobLimits.MaxPriority + 1) : null,
         };

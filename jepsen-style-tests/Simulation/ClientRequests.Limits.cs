@@ -26,20 +26,29 @@ internal sealed partial class ClientRequests
         Operation operation = New(OperationKind.PutLimit, AnyQueue(), key: OneIn(4) ? OwnKey : null);
         string name = Workload.LimitSettings[(int)_random.NextBelow(Workload.LimitSettings.Count)];
         bool isRated = name == RatedLimit;
-        long? concurrency = OneIn(4) ? null : OneIn(6) ? 0 : 1 + _random.NextBelow(3);
+        long? concurrency =
+            OneIn(4) ? null
+            : OneIn(6) ? 0
+            : 1 + _random.NextBelow(3);
         // The rates are similar and never removed, so the results do not depend on how long the store keeps an earlier rate's
         // history.
         RateLimit? rate = isRated ? new RateLimit(4 + _random.NextBelow(2), 800, 1 + _random.NextBelow(3)) : null;
-        return Submit(operation, ClientCommands.PutLimit(operation, name, !isRated && OneIn(5) ? null : new Limit(concurrency, rate)));
+        return Submit(
+            operation,
+            ClientCommands.PutLimit(operation, name, !isRated && OneIn(5) ? null : new Limit(concurrency, rate))
+        );
     }
 
     private string AnyLimited() => Workload.Limited[(int)_random.NextBelow(Workload.Limited.Count)];
 
     private ClientCall Limit()
     {
-        if (workload.HasNamedLimits && OneIn(2)) return PutNamedLimit();
-        if (OneIn(2)) return PutLimits();
-        if (OneIn(6)) return DeleteQueue();
+        if (workload.HasNamedLimits && OneIn(2))
+            return PutNamedLimit();
+        if (OneIn(2))
+            return PutLimits();
+        if (OneIn(6))
+            return DeleteQueue();
         OperationKind kind = OneIn(3) ? OperationKind.Pause : OperationKind.Resume;
         Operation operation = New(kind, AnyLimited(), key: OneIn(4) ? OwnKey : null);
         return Submit(operation, ClientCommands.QueueAction(operation));
@@ -57,18 +66,30 @@ internal sealed partial class ClientRequests
     private ClientCall PutLimits()
     {
         Operation operation = New(OperationKind.PutQueue, AnyLimited(), key: OneIn(4) ? OwnKey : null);
-        var patch = new SettingsPatch
-        {
-            ReplaceAll = OneIn(6),
-        };
-        if (OneIn(2)) patch.Limits.Add(("concurrency", OneIn(3) ? null : 1 + _random.NextBelow(4)));
-        if (OneIn(3)) patch.Limits.Add(("groupConcurrency", operation.GroupConcurrency = 1 + _random.NextBelow(3)));
-        if (OneIn(4)) patch = patch with { OtherDefaults = [("group", OneIn(2) ? null : Groups[0])] };
-        if (workload.HasNamedLimits && OneIn(2)) patch.OtherDefaults.Add(("limits", OneIn(4) ? null : SomeLimits()));
-        if (OneIn(2)) patch.Limits.Add(("rate", OneIn(3) ? null : Rate()));
-        if (OneIn(4)) patch.Limits.Add(("maxJobs", OneIn(3) ? null : 1 + _random.NextBelow(40)));
-        if (OneIn(2)) patch.Limits.Add(("onFull", OneIn(3) ? null : OneIn(4) ? "reject" : "wait"));
-        if (!OneIn(4)) patch.Limits.Add(("deadLetterQueue", OneIn(6) ? null : DeadLetterQueue(operation.Queue)));
+        var patch = new SettingsPatch { ReplaceAll = OneIn(6) };
+        if (OneIn(2))
+            patch.Limits.Add(("concurrency", OneIn(3) ? null : 1 + _random.NextBelow(4)));
+        if (OneIn(3))
+            patch.Limits.Add(("groupConcurrency", operation.GroupConcurrency = 1 + _random.NextBelow(3)));
+        if (OneIn(4))
+            patch = patch with { OtherDefaults = [("group", OneIn(2) ? null : Groups[0])] };
+        if (workload.HasNamedLimits && OneIn(2))
+            patch.OtherDefaults.Add(("limits", OneIn(4) ? null : SomeLimits()));
+        if (OneIn(2))
+            patch.Limits.Add(("rate", OneIn(3) ? null : Rate()));
+        if (OneIn(4))
+            patch.Limits.Add(("maxJobs", OneIn(3) ? null : 1 + _random.NextBelow(40)));
+        if (OneIn(2))
+            patch.Limits.Add(
+                (
+                    "onFull",
+                    OneIn(3) ? null
+                    : OneIn(4) ? "reject"
+                    : "wait"
+                )
+            );
+        if (!OneIn(4))
+            patch.Limits.Add(("deadLetterQueue", OneIn(6) ? null : DeadLetterQueue(operation.Queue)));
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
     }
 
@@ -87,7 +108,8 @@ internal sealed partial class ClientRequests
     {
         string mark = $"room {_step.Number}";
         var plain = new List<PlainJob>();
-        for (int i = 0; i < count; i++) plain.Add(Job(i));
+        for (int i = 0; i < count; i++)
+            plain.Add(Job(i));
         Depend(plain);
         plain[0] = plain[0] with { Headers = ["traceparent", mark] };
         var operation = new Operation
@@ -107,14 +129,17 @@ internal sealed partial class ClientRequests
         history.Add(operation);
         var disconnect = new CancellationTokenSource();
         byte[] body = ClientCommands.Enqueue(operation, plain);
-        Task<CommandOutcome> pending = _node.Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, disconnect.Token).AsTask();
+        Task<CommandOutcome> pending = _node
+            .Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, disconnect.Token)
+            .AsTask();
         return new ClientCall(operation, _node.Node, disconnect) { Command = pending };
     }
 
     private ModelMap Rate()
     {
         var rate = new ModelMap { ["permits"] = 1 + _random.NextBelow(20), ["perMs"] = 1 + _random.NextBelow(2_000) };
-        if (OneIn(2)) rate.Set("burst", OneIn(4) ? null : 1 + _random.NextBelow(10));
+        if (OneIn(2))
+            rate.Set("burst", OneIn(4) ? null : 1 + _random.NextBelow(10));
         return rate;
     }
 }

@@ -26,7 +26,13 @@ internal sealed partial class ClientRequests
         string queue = AnyQueue();
         ShardId shard = only ?? ShardOf(queue);
         bool allQueues = OneIn(3) || ShardOf(queue) != shard;
-        BulkAction action = _random.NextBelow(7) switch { 0 or 1 => BulkAction.Cancel, 2 or 3 => BulkAction.Retry, 4 => BulkAction.Delete, _ => BulkAction.Move };
+        BulkAction action = _random.NextBelow(7) switch
+        {
+            0 or 1 => BulkAction.Cancel,
+            2 or 3 => BulkAction.Retry,
+            4 => BulkAction.Delete,
+            _ => BulkAction.Move,
+        };
         var change = new Operation
         {
             Id = history.NextId,
@@ -56,9 +62,18 @@ internal sealed partial class ClientRequests
         {
             Queue = queue,
             States = OneIn(2) ? [] : [.. Enum.GetValues<JobState>().Where(_ => OneIn(2))],
-            Type = criterion == 0 ? OneIn(2) ? "mail/письмо" : $"type {_random.NextBelow(3)}" : null,
+            Type =
+                criterion == 0
+                    ? OneIn(2)
+                        ? "mail/письмо"
+                        : $"type {_random.NextBelow(3)}"
+                    : null,
             Key = criterion is 1 or 2 ? UniqueKeys[(int)_random.NextBelow(UniqueKeys.Length)] : null,
-            Tags = criterion != 3 ? [] : OneIn(3) ? ["dflt"] : OneIn(2) ? ["großes Ding"] : ["großes Ding", "red"],
+            Tags =
+                criterion != 3 ? []
+                : OneIn(3) ? ["dflt"]
+                : OneIn(2) ? ["großes Ding"]
+                : ["großes Ding", "red"],
             Worker = criterion == 4 ? $"w{Math.Max(0, _step.Number - 1 - _random.NextBelow(5))}" : null,
             CreatedAfter = (isNarrow && criterion > 3) || OneIn(6) ? now - _random.NextBelow(isNarrow ? 2_000 : 30_000) : null,
             CreatedBefore = OneIn(6) ? now - _random.NextBelow(10_000) : null,

@@ -25,10 +25,17 @@ internal sealed partial class ClientRequests
             _ => OperationKind.PutSchedule,
         };
         // The first schedule is never paused or run manually, so every one of its occurrences must have a job.
-        if (name == Workload.Schedules[0] && kind != OperationKind.DeleteSchedule) kind = OperationKind.PutSchedule;
+        if (name == Workload.Schedules[0] && kind != OperationKind.DeleteSchedule)
+            kind = OperationKind.PutSchedule;
         long everyMs = MinEveryMs + (500 * _random.NextBelow(4));
         string? key = kind == OperationKind.RunSchedule && OneIn(3) ? OwnKey : null;
-        Operation operation = New(kind, Workload.ScheduledQueue, key: key, schedule: name, everyMs: kind == OperationKind.PutSchedule ? everyMs : null);
+        Operation operation = New(
+            kind,
+            Workload.ScheduledQueue,
+            key: key,
+            schedule: name,
+            everyMs: kind == OperationKind.PutSchedule ? everyMs : null
+        );
         return Submit(operation, BodyOf(operation));
     }
 
@@ -39,8 +46,19 @@ internal sealed partial class ClientRequests
         byte[] name = Encoding.UTF8.GetBytes(operation.Schedule!);
         if (operation.EveryMs is { } everyMs)
         {
-            var job = new PlainJob { Payload = Operation.ScheduledPayload, ExpireAfterMs = 300, KeepDeadMs = 200 };
-            new PlainSchedule { EveryMs = everyMs, Missed = MissedChoice.All, Queue = operation.Queue, Job = job }.Write(new MessagePackWriter(body), name);
+            var job = new PlainJob
+            {
+                Payload = Operation.ScheduledPayload,
+                ExpireAfterMs = 300,
+                KeepDeadMs = 200,
+            };
+            new PlainSchedule
+            {
+                EveryMs = everyMs,
+                Missed = MissedChoice.All,
+                Queue = operation.Queue,
+                Job = job,
+            }.Write(new MessagePackWriter(body), name);
         }
         else
         {

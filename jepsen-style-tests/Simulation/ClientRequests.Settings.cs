@@ -20,7 +20,8 @@ internal sealed partial class ClientRequests
             UniqueBy = (OneIn(3), OneIn(2)),
             DefaultsNil = OneIn(10),
         };
-        if (!patch.DefaultsNil) patch = patch with { Defaults = NumberDefaults(), OtherDefaults = OtherDefaults() };
+        if (!patch.DefaultsNil)
+            patch = patch with { Defaults = NumberDefaults(), OtherDefaults = OtherDefaults() };
         operation.ExpireAfterMs = patch.Defaults.Find(each => each.Name == "expireAfterMs").Value;
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
     }
@@ -30,7 +31,8 @@ internal sealed partial class ClientRequests
         var defaults = new List<(string, long?)>();
         void Add(int oneIn, int nilOneIn, string name, long min, long spread)
         {
-            if (OneIn(oneIn)) defaults.Add((name, OneIn(nilOneIn) ? null : min + _random.NextBelow(spread)));
+            if (OneIn(oneIn))
+                defaults.Add((name, OneIn(nilOneIn) ? null : min + _random.NextBelow(spread)));
         }
 
         Add(3, 3, "priority", 0, JobLimits.MaxPriority + 1);
@@ -48,7 +50,8 @@ internal sealed partial class ClientRequests
         var defaults = new List<(string, object?)>();
         void Add(string name, Func<object> value)
         {
-            if (OneIn(6)) defaults.Add((name, OneIn(3) ? null : value()));
+            if (OneIn(6))
+                defaults.Add((name, OneIn(3) ? null : value()));
         }
 
         Add("type", () => $"type {_random.NextBelow(3)}");
@@ -63,10 +66,14 @@ internal sealed partial class ClientRequests
     private ModelMap RetryDefault()
     {
         var retry = new ModelMap();
-        if (OneIn(2)) retry.Set("backoff", Backoffs[(int)_random.NextBelow(Backoffs.Length)]);
-        if (OneIn(2)) retry.Set("baseMs", OneIn(5) ? null : 50 + _random.NextBelow(500));
-        if (OneIn(2)) retry.Set("maxMs", OneIn(5) ? null : 100 + _random.NextBelow(1_500));
-        if (OneIn(2)) retry.Set("jitterPpm", OneIn(5) ? null : _random.NextBelow(1_000_000));
+        if (OneIn(2))
+            retry.Set("backoff", Backoffs[(int)_random.NextBelow(Backoffs.Length)]);
+        if (OneIn(2))
+            retry.Set("baseMs", OneIn(5) ? null : 50 + _random.NextBelow(500));
+        if (OneIn(2))
+            retry.Set("maxMs", OneIn(5) ? null : 100 + _random.NextBelow(1_500));
+        if (OneIn(2))
+            retry.Set("jitterPpm", OneIn(5) ? null : _random.NextBelow(1_000_000));
         return retry;
     }
 }

@@ -10,7 +10,13 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>Turns the steps of one client into calls.</summary>
-internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload workload, History history, ClientShared shared, int client)
+internal sealed partial class ClientRequests(
+    SimulatedCluster cluster,
+    Workload workload,
+    History history,
+    ClientShared shared,
+    int client
+)
 {
     /// <summary>The number of jobs that always fit into one lease response, whatever their size.</summary>
     public const int MaxJobsPerLease = 30;
@@ -34,9 +40,16 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             StepKind.Repeat when shared.AnyKeyed(random) is { } keyed => Repeat(keyed),
             StepKind.EnqueueBatch => Enqueue(2 + (int)random.NextBelow(5)),
             StepKind.Lease => Lease(),
-            StepKind.Ack or StepKind.Nack or StepKind.Extend or StepKind.Release or StepKind.Reschedule
-                when TakeGrant() is { } grant => UseLease(grant),
-            StepKind.Cancel when shared.AnyJobToCancel(random) is { } job => CancelOrRetry(OperationKind.Cancel, job.Job, job.Version),
+            StepKind.Ack
+            or StepKind.Nack
+            or StepKind.Extend
+            or StepKind.Release
+            or StepKind.Reschedule when TakeGrant() is { } grant => UseLease(grant),
+            StepKind.Cancel when shared.AnyJobToCancel(random) is { } job => CancelOrRetry(
+                OperationKind.Cancel,
+                job.Job,
+                job.Version
+            ),
             StepKind.Read when shared.AnyJob(random) is { } job => Read(job.Job),
             StepKind.ReadQueue => ReadQueue(),
             StepKind.ListQueues => ListQueues(),
@@ -45,8 +58,15 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             StepKind.BurstDue or StepKind.BurstEnd or StepKind.BurstForget => BurstUse(workload.Burst!),
             StepKind.Purge => Operate(OperationKind.Purge),
             StepKind.Redrive => Operate(OperationKind.Redrive),
-            StepKind.Retry when shared.AnyJobToRetry(random) is { } job => CancelOrRetry(OperationKind.Retry, job.Job, job.Version),
-            StepKind.Change when (OneIn(2) ? shared.AnyJob(random) : shared.AnyJobToRetry(random)) is { } job => Change(job.Job, job.Version),
+            StepKind.Retry when shared.AnyJobToRetry(random) is { } job => CancelOrRetry(
+                OperationKind.Retry,
+                job.Job,
+                job.Version
+            ),
+            StepKind.Change when (OneIn(2) ? shared.AnyJob(random) : shared.AnyJobToRetry(random)) is { } job => Change(
+                job.Job,
+                job.Version
+            ),
             StepKind.Bulk => Bulk(null, OneIn(3) ? OwnKey : null),
             StepKind.ReadOperation when shared.AnyOperation(random) is { } operation => ReadOperation(operation),
             StepKind.Schedule => Schedule(),
@@ -60,9 +80,15 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
 
     private ClientCall Enqueue(int count, string queue, string? key)
     {
-        if (key is null && Workload.Limited.Contains(queue) && !OneIn(4)) return EnqueueWaitingForCapacity(count, queue);
+        if (key is null && Workload.Limited.Contains(queue) && !OneIn(4))
+            return EnqueueWaitingForCapacity(count, queue);
         var plain = new List<PlainJob>();
-        for (int i = 0; i < count; i++) plain.Add(Workload.TransientQueues.Contains(queue) ? Transient(Job(i)) : Workload.Limited.Contains(queue) ? WithShortExpiry(Job(i)) : Job(i));
+        for (int i = 0; i < count; i++)
+            plain.Add(
+                Workload.TransientQueues.Contains(queue) ? Transient(Job(i))
+                : Workload.Limited.Contains(queue) ? WithShortExpiry(Job(i))
+                : Job(i)
+            );
         Depend(plain);
         Operation operation = new()
         {
@@ -90,7 +116,8 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         bool unique = OneIn(5);
         long schedule = _random.NextBelow(8);
         int? maxAttempts = OneIn(3) ? 1 + (int)_random.NextBelow(6) : null;
-        string? payload = bytes ? name + filler
+        string? payload =
+            bytes ? name + filler
             : OneIn(20) ? null
             : OneIn(3) ? $"\"{name}\""
             : string.Create(CultureInfo.InvariantCulture, $"{{\"id\":\"{name}\",\"k\":{_random.NextBelow(6)}}}");
@@ -113,7 +140,11 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             ExpireAfterMs = OneIn(8) ? 100 + _random.NextBelow(6_000) : null,
             KeepMs = OneIn(6) ? _random.NextBelow(8_000) : null,
             KeepDeadMs = OneIn(6) ? _random.NextBelow(8_000) : null,
-            Tags = OneIn(10) ? OneIn(5) ? [] : ["red", "großes Ding"] : null,
+            Tags = OneIn(10)
+                ? OneIn(5)
+                    ? []
+                    : ["red", "großes Ding"]
+                : null,
             Headers = OneIn(10) ? ["traceparent", "00-1"] : null,
             TimeoutMs = workload.Limits && OneIn(6) ? 300 + _random.NextBelow(5_000) : null,
             Group = OneIn(3) ? Groups[(int)_random.NextBelow(Groups.Length)] : null,
@@ -122,45 +153,57 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     }
 
     /// <summary>Makes a job expire and be removed within a second unless it is leased.</summary>
-    private PlainJob Transient(PlainJob job) => job with
-    {
-        DelayMs = null,
-        RunAtMs = null,
-        WindowMs = job.WindowMs % 1_000,
-        ExpireAfterMs = 1 + _random.NextBelow(1_000),
-        KeepMs = 0,
-        KeepDeadMs = 0,
-    };
+    private PlainJob Transient(PlainJob job) =>
+        job with
+        {
+            DelayMs = null,
+            RunAtMs = null,
+            WindowMs = job.WindowMs % 1_000,
+            ExpireAfterMs = 1 + _random.NextBelow(1_000),
+            KeepMs = 0,
+            KeepDeadMs = 0,
+        };
 
     /// <summary>
     /// Generates a retry policy. The built-in policy (5 s, doubling) is used only for jobs with few attempts, because a run has
     /// no time for more.
     /// </summary>
-    private RetryPolicy? Retry(int? maxAttempts) => maxAttempts <= 3 && OneIn(2) ? null : new RetryPolicy(
-        (BackoffKind)_random.NextBelow(3),
-        OneIn(10) ? 0 : 50 + _random.NextBelow(500),
-        OneIn(8) ? _random.NextBelow(100) : 1_500,
-        _random.NextBelow(4) switch { 0 => 0, 1 => 1_000_000, 2 => (int)_random.NextBelow(500_000), _ => 200_000 });
+    private RetryPolicy? Retry(int? maxAttempts) =>
+        maxAttempts <= 3 && OneIn(2)
+            ? null
+            : new RetryPolicy(
+                (BackoffKind)_random.NextBelow(3),
+                OneIn(10) ? 0 : 50 + _random.NextBelow(500),
+                OneIn(8) ? _random.NextBelow(100) : 1_500,
+                _random.NextBelow(4) switch
+                {
+                    0 => 0,
+                    1 => 1_000_000,
+                    2 => (int)_random.NextBelow(500_000),
+                    _ => 200_000,
+                }
+            );
 
     /// <summary>Returns a random time between 0.5 s ago and 3.5 s from now.</summary>
     private long SomeTime() => cluster.Clock.WallUnixMs - 500 + _random.NextBelow(4_000);
 
-    private static RequestedJob Asked(PlainJob job) => new()
-    {
-        Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
-        UniqueKey = job.Key,
-        Until = job.Until,
-        WindowMs = job.WindowMs,
-        OnConflict = job.OnConflict,
-        DelayMs = job.DelayMs,
-        RunAtMs = job.RunAtMs,
-        ExpireAfterMs = job.ExpireAfterMs,
-        Retry = job.Retry,
-        Group = job.Group,
-        DependsOn = job.DependsOn,
-        RunsAfterFailure = job.RunsAfterFailure,
-        IsDead = job.IsDead,
-    };
+    private static RequestedJob Asked(PlainJob job) =>
+        new()
+        {
+            Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
+            UniqueKey = job.Key,
+            Until = job.Until,
+            WindowMs = job.WindowMs,
+            OnConflict = job.OnConflict,
+            DelayMs = job.DelayMs,
+            RunAtMs = job.RunAtMs,
+            ExpireAfterMs = job.ExpireAfterMs,
+            Retry = job.Retry,
+            Group = job.Group,
+            DependsOn = job.DependsOn,
+            RunsAfterFailure = job.RunsAfterFailure,
+            IsDead = job.IsDead,
+        };
 
     /// <summary>
     /// Repeats a call byte for byte through the current node, or occasionally sends a different request with the same key.
@@ -168,13 +211,18 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     private ClientCall Repeat(Prepared first)
     {
         Operation call = first.Call;
-        if (OneIn(6) && OtherBody(call) is { } other) return other;
-        ShardId shard = call.Kind is OperationKind.Lease or OperationKind.PutQueue or OperationKind.Enqueue ? ShardOf(call.Queue) : call.Shard;
+        if (OneIn(6) && OtherBody(call) is { } other)
+            return other;
+        ShardId shard = call.Kind is OperationKind.Lease or OperationKind.PutQueue or OperationKind.Enqueue
+            ? ShardOf(call.Queue)
+            : call.Shard;
         var rows = new List<Operation>();
         Operation repeat = call.Repeat(history.NextId, client, _node.Id.Value, shard, history.NextNs(), rows);
         foreach (Operation row in call.Rows)
             rows.Add(row.Repeat(repeat.Id + 1 + rows.Count, client, repeat.Node, shard, history.NextNs()));
-        return repeat.Kind == OperationKind.Lease ? Lease(repeat, [new LeaseSegment(repeat.Shard, first.Body)]) : Submit(repeat, first.Body);
+        return repeat.Kind == OperationKind.Lease
+            ? Lease(repeat, [new LeaseSegment(repeat.Shard, first.Body)])
+            : Submit(repeat, first.Body);
     }
 
     /// <summary>
@@ -191,8 +239,17 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
                 return PutQueue(call.Queue, key);
             case OperationKind.Bulk:
                 return Bulk(call.Shard, key);
-            case OperationKind.Cancel or OperationKind.Retry or OperationKind.Change or OperationKind.Lease or OperationKind.Purge or OperationKind.Redrive or OperationKind.RunSchedule
-                or OperationKind.Pause or OperationKind.Resume or OperationKind.DeleteQueue or OperationKind.PutLimit:
+            case OperationKind.Cancel
+            or OperationKind.Retry
+            or OperationKind.Change
+            or OperationKind.Lease
+            or OperationKind.Purge
+            or OperationKind.Redrive
+            or OperationKind.RunSchedule
+            or OperationKind.Pause
+            or OperationKind.Resume
+            or OperationKind.DeleteQueue
+            or OperationKind.PutLimit:
                 return null;
             default:
                 return TakeGrant() is { } grant && grant.Job.Shard == call.Shard ? OnLeases(call.Kind, [grant], key) : null;
@@ -205,14 +262,16 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         for (int more = OneIn(3) ? 1 + (int)_random.NextBelow(2) : 0; more > 0; more--)
         {
             string other = AnyQueue();
-            if (!queues.Contains(other)) queues.Add(other);
+            if (!queues.Contains(other))
+                queues.Add(other);
         }
 
         // Each segment contains consecutive queues of the same shard.
         var runs = new List<List<string>>();
         foreach (string queue in queues)
         {
-            if (runs.Count == 0 || ShardOf(runs[^1][0]) != ShardOf(queue)) runs.Add([]);
+            if (runs.Count == 0 || ShardOf(runs[^1][0]) != ShardOf(queue))
+                runs.Add([]);
             runs[^1].Add(queue);
         }
 
@@ -239,20 +298,25 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
             SpansShards = runs.Count > 1,
         };
         int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
-        return Lease(operation, runs.ConvertAll(run => new LeaseSegment(ShardOf(run[0]), ClientCommands.Lease(operation, run, jobs))));
+        return Lease(
+            operation,
+            runs.ConvertAll(run => new LeaseSegment(ShardOf(run[0]), ClientCommands.Lease(operation, run, jobs)))
+        );
     }
 
     private ClientCall Lease(Operation operation, List<LeaseSegment> segments)
     {
         operation.Life = _node.Lives;
         history.Add(operation);
-        if (operation.IdempotencyKey is not null) shared.Remember(new Prepared(operation, CommandType.Lease, segments[0].Body.ToArray()));
+        if (operation.IdempotencyKey is not null)
+            shared.Remember(new Prepared(operation, CommandType.Lease, segments[0].Body.ToArray()));
         Node node = _node.Node!;
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, disconnect.Token).AsTask();
         // A request that spans shards sends further commands later. Those are identified by the worker name.
-        if (segments.Count == 1) RecordRequestNumber(operation, node, before);
+        if (segments.Count == 1)
+            RecordRequestNumber(operation, node, before);
         return new ClientCall(operation, node, disconnect) { Command = asked };
     }
 
@@ -266,15 +330,18 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     private ClientCall Submit(Operation operation, byte[] body)
     {
         history.Add(operation);
-        foreach (Operation row in operation.Rows) history.Add(row);
+        foreach (Operation row in operation.Rows)
+            history.Add(row);
         CommandType type = ClientResponses.TypeOf(operation.Kind);
-        if (operation.IdempotencyKey is not null) shared.Remember(new Prepared(operation, type, body));
+        if (operation.IdempotencyKey is not null)
+            shared.Remember(new Prepared(operation, type, body));
         Node node = _node.Node!;
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, disconnect.Token).AsTask();
         // The call was rejected immediately, so the node's in-flight requests are still those that caused the rejection.
-        if (asked.IsCompleted) operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
+        if (asked.IsCompleted)
+            operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
         RecordRequestNumber(operation, node, before);
         return new ClientCall(operation, node, disconnect) { Command = asked };
     }
@@ -282,7 +349,8 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     private static void RecordRequestNumber(Operation operation, Node node, ulong before)
     {
         ulong after = node.Parts.Shared.LastRequestNumber;
-        if (after != before) operation.Request = (node.Parts.Shared.Incarnation, after);
+        if (after != before)
+            operation.Request = (node.Parts.Shared.Incarnation, after);
     }
 
     private ClientCall Read(JobId job)
@@ -290,15 +358,20 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         Operation operation = New(OperationKind.Read, "", job, stale: OneIn(4), waitMs: OneIn(3) ? _random.NextBelow(3_000) : 0);
         history.Add(operation);
         var disconnect = new CancellationTokenSource();
-        Task<ReadOutcome> read = _node.Node!.ReadJobAsync(job, withPayload: true, operation.WaitMs, Consistency(operation), callerGone: disconnect.Token).AsTask();
+        Task<ReadOutcome> read = _node
+            .Node!.ReadJobAsync(job, withPayload: true, operation.WaitMs, Consistency(operation), callerGone: disconnect.Token)
+            .AsTask();
         return new ClientCall(operation, _node.Node!, disconnect) { Read = read };
     }
 
     private ClientCall ReadQueue()
     {
         string queue = AnyQueue();
-        return Read(New(OperationKind.ReadQueue, queue, stale: OneIn(4)), Encoding.UTF8.GetBytes(queue), static (store, name, into) =>
-            store.TryWriteQueue(name, new MessagePackWriter(into)));
+        return Read(
+            New(OperationKind.ReadQueue, queue, stale: OneIn(4)),
+            Encoding.UTF8.GetBytes(queue),
+            static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into))
+        );
     }
 
     /// <summary>Requests the next page of a listing that any client started, or the first page of a new listing.</summary>
@@ -321,14 +394,17 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         };
         byte[] after = page.After is null ? [] : Encoding.UTF8.GetBytes(page.After);
         return Read(page, (After: after, Limit: limit == 0 ? int.MaxValue : limit), static (store, wanted, into) =>
-            store.WriteQueues(wanted.After, wanted.Limit, int.MaxValue, into) >= 0);
+            store.WriteQueues(wanted.After, wanted.Limit, int.MaxValue, into) >= 0
+        );
     }
 
     private ClientCall Read<TArgument>(Operation operation, TArgument argument, StateRead<TArgument> read)
     {
         history.Add(operation);
         var disconnect = new CancellationTokenSource();
-        Task<ReadOutcome> asked = _node.Node!.ReadAsync(operation.Shard, Consistency(operation), argument, read, cancellationToken: disconnect.Token).AsTask();
+        Task<ReadOutcome> asked = _node
+            .Node!.ReadAsync(operation.Shard, Consistency(operation), argument, read, cancellationToken: disconnect.Token)
+            .AsTask();
         return new ClientCall(operation, _node.Node!, disconnect) { Read = asked };
     }
 
@@ -344,7 +420,9 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
         ModelItem? item = null,
         long waitMs = 0,
         string? schedule = null,
-        long? everyMs = null) => new()
+        long? everyMs = null
+    ) =>
+        new()
         {
             Id = history.NextId,
             Client = client,
@@ -376,10 +454,14 @@ internal sealed partial class ClientRequests(SimulatedCluster cluster, Workload 
     /// <summary>The idempotency key for a call that is not a repeat.</summary>
     private string OwnKey => $"k{_step.Number}";
 
-    private string AnyQueue() => workload.Limits && OneIn(3) ? AnyLimited() : OneIn(16) ? Workload.TransientQueues[(int)_random.NextBelow(Workload.TransientQueues.Count)] : $"q{_random.NextBelow(workload.Queues)}";
+    private string AnyQueue() =>
+        workload.Limits && OneIn(3) ? AnyLimited()
+        : OneIn(16) ? Workload.TransientQueues[(int)_random.NextBelow(Workload.TransientQueues.Count)]
+        : $"q{_random.NextBelow(workload.Queues)}";
 
     /// <summary>Returns a random grant, occasionally one that is likely to hit an edge case.</summary>
-    private Grant? TakeGrant() => (OneIn(4) ? shared.TakeEdgeCaseGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
+    private Grant? TakeGrant() =>
+        (OneIn(4) ? shared.TakeEdgeCaseGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
 
     private ShardId ShardOf(string queue) => QueueName.ShardOf(Encoding.UTF8.GetBytes(queue), workload.Shards);
 

@@ -20,20 +20,32 @@ internal static class ClientResponses
             OutcomeKind.NotApplied => OperationEnd.NotApplied,
             _ => OperationEnd.Info,
         };
-        foreach (Operation row in operation.Rows) row.End = operation.End;
-        if (outcome.Kind == OutcomeKind.NotApplied) operation.Refusal = outcome.Reason.ToString();
-        else if (outcome.Kind == OutcomeKind.Applied && outcome.Code is not (ResultCode.Ok or ResultCode.Empty)) operation.Refusal = outcome.Code.ToString();
-        if (outcome.Kind != OutcomeKind.Applied) return;
+        foreach (Operation row in operation.Rows)
+            row.End = operation.End;
+        if (outcome.Kind == OutcomeKind.NotApplied)
+            operation.Refusal = outcome.Reason.ToString();
+        else if (outcome.Kind == OutcomeKind.Applied && outcome.Code is not (ResultCode.Ok or ResultCode.Empty))
+            operation.Refusal = outcome.Code.ToString();
+        if (outcome.Kind != OutcomeKind.Applied)
+            return;
         operation.Code = outcome.Code;
         operation.Index = outcome.Index;
         operation.Shard = outcome.Shard;
-        foreach (Operation row in operation.Rows) (row.Code, row.Index) = (outcome.Code, outcome.Index);
-        if (outcome.Result.IsEmpty) return;
+        foreach (Operation row in operation.Rows)
+            (row.Code, row.Index) = (outcome.Code, outcome.Index);
+        if (outcome.Result.IsEmpty)
+            return;
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         operation.Replayed = result.Replayed;
-        foreach (Operation row in operation.Rows) row.Replayed = result.Replayed;
-        operation.Answer = ResultText.Of(TypeOf(operation.Kind), operation.Jobs.Count == 1 && !operation.IsList, outcome.Result.Span);
-        if (outcome.Code != ResultCode.Ok) return;
+        foreach (Operation row in operation.Rows)
+            row.Replayed = result.Replayed;
+        operation.Answer = ResultText.Of(
+            TypeOf(operation.Kind),
+            operation.Jobs.Count == 1 && !operation.IsList,
+            outcome.Result.Span
+        );
+        if (outcome.Code != ResultCode.Ok)
+            return;
         MessagePackReader body = result.Body;
         switch (operation.Kind)
         {
@@ -52,12 +64,21 @@ internal static class ClientResponses
                 operation.Status = extended.Status;
                 operation.ExpiresAtMs = extended.ExpiresAtMs;
                 break;
-            case OperationKind.Cancel or OperationKind.Retry or OperationKind.Change or OperationKind.PutQueue
-                or OperationKind.Pause or OperationKind.Resume or OperationKind.DeleteQueue or OperationKind.PutLimit:
+            case OperationKind.Cancel
+            or OperationKind.Retry
+            or OperationKind.Change
+            or OperationKind.PutQueue
+            or OperationKind.Pause
+            or OperationKind.Resume
+            or OperationKind.DeleteQueue
+            or OperationKind.PutLimit:
             case var _ when operation.Schedule is not null:
                 break;
             case OperationKind.Purge or OperationKind.Redrive or OperationKind.Bulk:
-                operation.Operated = ResultText.OperationOf(TypeOf(operation.Kind), outcome.Result.Span)!.Value with { Shard = outcome.Shard };
+                operation.Operated = ResultText.OperationOf(TypeOf(operation.Kind), outcome.Result.Span)!.Value with
+                {
+                    Shard = outcome.Shard,
+                };
                 break;
             default:
                 Require.Readable(body.TryReadArrayHeader(out _));
@@ -70,10 +91,12 @@ internal static class ClientResponses
     public static void Record(Operation operation, in ReadOutcome outcome)
     {
         operation.End = outcome.Decided ? OperationEnd.Applied : OperationEnd.NotApplied;
-        if (!outcome.Decided) operation.Refusal = "ReadUndecided";
+        if (!outcome.Decided)
+            operation.Refusal = "ReadUndecided";
         operation.Index = outcome.Index;
         operation.Answer = "";
-        if (!outcome.Decided || !outcome.Found) return;
+        if (!outcome.Decided || !outcome.Found)
+            return;
         if (operation.Kind == OperationKind.Read)
         {
             operation.Found = JobSnapshot.Read(outcome.Result.Span, out string text);
@@ -103,33 +126,34 @@ internal static class ClientResponses
         operation.Answer = string.Join('\n', queues);
     }
 
-    public static CommandType TypeOf(OperationKind kind) => kind switch
-    {
-        OperationKind.Enqueue => CommandType.Enqueue,
-        OperationKind.Lease => CommandType.Lease,
-        OperationKind.Ack => CommandType.Ack,
-        OperationKind.Nack => CommandType.Nack,
-        OperationKind.Extend => CommandType.Extend,
-        OperationKind.Release => CommandType.Release,
-        OperationKind.Reschedule => CommandType.Reschedule,
-        OperationKind.Cancel => CommandType.Cancel,
-        OperationKind.PutQueue => CommandType.PutQueue,
-        OperationKind.Purge => CommandType.Purge,
-        OperationKind.Redrive => CommandType.Redrive,
-        OperationKind.Retry => CommandType.Retry,
-        OperationKind.Change => CommandType.Change,
-        OperationKind.Bulk => CommandType.Bulk,
-        OperationKind.Pause => CommandType.Pause,
-        OperationKind.Resume => CommandType.Resume,
-        OperationKind.DeleteQueue => CommandType.DeleteQueue,
-        OperationKind.PutLimit => CommandType.PutLimit,
-        OperationKind.PutSchedule => CommandType.PutSchedule,
-        OperationKind.DeleteSchedule => CommandType.DeleteSchedule,
-        OperationKind.PauseSchedule => CommandType.PauseSchedule,
-        OperationKind.ResumeSchedule => CommandType.ResumeSchedule,
-        OperationKind.RunSchedule => CommandType.RunSchedule,
-        _ => CommandType.None,
-    };
+    public static CommandType TypeOf(OperationKind kind) =>
+        kind switch
+        {
+            OperationKind.Enqueue => CommandType.Enqueue,
+            OperationKind.Lease => CommandType.Lease,
+            OperationKind.Ack => CommandType.Ack,
+            OperationKind.Nack => CommandType.Nack,
+            OperationKind.Extend => CommandType.Extend,
+            OperationKind.Release => CommandType.Release,
+            OperationKind.Reschedule => CommandType.Reschedule,
+            OperationKind.Cancel => CommandType.Cancel,
+            OperationKind.PutQueue => CommandType.PutQueue,
+            OperationKind.Purge => CommandType.Purge,
+            OperationKind.Redrive => CommandType.Redrive,
+            OperationKind.Retry => CommandType.Retry,
+            OperationKind.Change => CommandType.Change,
+            OperationKind.Bulk => CommandType.Bulk,
+            OperationKind.Pause => CommandType.Pause,
+            OperationKind.Resume => CommandType.Resume,
+            OperationKind.DeleteQueue => CommandType.DeleteQueue,
+            OperationKind.PutLimit => CommandType.PutLimit,
+            OperationKind.PutSchedule => CommandType.PutSchedule,
+            OperationKind.DeleteSchedule => CommandType.DeleteSchedule,
+            OperationKind.PauseSchedule => CommandType.PauseSchedule,
+            OperationKind.ResumeSchedule => CommandType.ResumeSchedule,
+            OperationKind.RunSchedule => CommandType.RunSchedule,
+            _ => CommandType.None,
+        };
 
     private static void RecordRows(Operation operation, ref MessagePackReader body)
     {
@@ -179,16 +203,19 @@ internal static class ClientResponses
         for (int i = 0; i < count; i++)
         {
             Require.Readable(GrantView.TryRead(ref body, out GrantView grant));
-            grants.Add(new Grant(
-                new JobId(grant.Job.Sequence, shard, grant.Job.Slot),
-                grant.Fence,
-                Encoding.UTF8.GetString(grant.Job.Queue),
-                ViewText.PayloadText(grant.Job.PayloadKind, grant.Job.Payload),
-                grant.Job.RunAtMs,
-                grant.Job.Attempt,
-                grant.Job.Version,
-                grant.ExpiresAtMs,
-                grant.RemainingMs));
+            grants.Add(
+                new Grant(
+                    new JobId(grant.Job.Sequence, shard, grant.Job.Slot),
+                    grant.Fence,
+                    Encoding.UTF8.GetString(grant.Job.Queue),
+                    ViewText.PayloadText(grant.Job.PayloadKind, grant.Job.Payload),
+                    grant.Job.RunAtMs,
+                    grant.Job.Attempt,
+                    grant.Job.Version,
+                    grant.ExpiresAtMs,
+                    grant.RemainingMs
+                )
+            );
         }
 
         return grants;

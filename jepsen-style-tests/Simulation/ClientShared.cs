@@ -28,7 +28,8 @@ internal sealed class ClientShared
     {
         foreach (RequestedJob asked in operation.Jobs)
         {
-            if (!operation.IsOk || asked.Job is not { } job) continue;
+            if (!operation.IsOk || asked.Job is not { } job)
+                continue;
             if (operation.Queue == Burst.Queue)
             {
                 _burstJobs.Add(job);
@@ -36,20 +37,34 @@ internal sealed class ClientShared
             }
 
             _jobs.Add((job, null));
-            if (asked.Replaced == true) _replaced[job] = asked.Payload;
-            if (asked.DependsOn.Count > 0) _flows.Add((job, null));
-            _flows.AddRange(asked.DependsOn.Select(one => DependencyOf(operation, one)).Where(id => id.Slot != 0).Select(id => (id, (long?)null)));
-            if (asked.UniqueKey is not null) _unique.Add((job, null));
+            if (asked.Replaced == true)
+                _replaced[job] = asked.Payload;
+            if (asked.DependsOn.Count > 0)
+                _flows.Add((job, null));
+            _flows.AddRange(
+                asked
+                    .DependsOn.Select(one => DependencyOf(operation, one))
+                    .Where(id => id.Slot != 0)
+                    .Select(id => (id, (long?)null))
+            );
+            if (asked.UniqueKey is not null)
+                _unique.Add((job, null));
         }
 
-        if (operation is { Kind: OperationKind.Purge or OperationKind.Redrive or OperationKind.Bulk, Operated: { } accepted }) _operations.Add(accepted);
-        if (operation is { Kind: OperationKind.Change, IsOk: true, Job: { } changed, NewPayload: { } payload }) _replaced[changed] = payload;
-        if (operation is { Kind: OperationKind.ListQueues, Limit: > 0 } && operation.Names.Count == operation.Limit) _listings.Enqueue(operation);
-        if (operation is { Kind: OperationKind.Read, Found: { } found, Job: { } seen }) _jobs.Add((seen, found.Version));
-        if (MayHaveFinished(operation)) _finished.Add((operation.Job!.Value, operation.Found?.Version));
+        if (operation is { Kind: OperationKind.Purge or OperationKind.Redrive or OperationKind.Bulk, Operated: { } accepted })
+            _operations.Add(accepted);
+        if (operation is { Kind: OperationKind.Change, IsOk: true, Job: { } changed, NewPayload: { } payload })
+            _replaced[changed] = payload;
+        if (operation is { Kind: OperationKind.ListQueues, Limit: > 0 } && operation.Names.Count == operation.Limit)
+            _listings.Enqueue(operation);
+        if (operation is { Kind: OperationKind.Read, Found: { } found, Job: { } seen })
+            _jobs.Add((seen, found.Version));
+        if (MayHaveFinished(operation))
+            _finished.Add((operation.Job!.Value, operation.Found?.Version));
         foreach (Operation row in operation.Rows)
         {
-            if (MayHaveFinished(row)) _finished.Add((row.Job!.Value, null));
+            if (MayHaveFinished(row))
+                _finished.Add((row.Job!.Value, null));
         }
 
         foreach (Grant grant in operation.Grants)
@@ -61,33 +76,41 @@ internal sealed class ClientShared
             }
 
             // Some workers never use their lease, and some use it twice.
-            if (random.NextBelow(8) > 0) _grants.Add(grant);
-            if (random.NextBelow(6) == 0) _grants.Add(grant);
+            if (random.NextBelow(8) > 0)
+                _grants.Add(grant);
+            if (random.NextBelow(6) == 0)
+                _grants.Add(grant);
         }
     }
 
     private static JobId DependencyOf(Operation enqueue, Jobs.Commands.Dependency one) =>
-        one.Slot == 0 ? enqueue.Jobs[one.EarlierJob].Job!.Value : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot);
+        one.Slot == 0
+            ? enqueue.Jobs[one.EarlierJob].Job!.Value
+            : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot);
 
-    private static bool MayHaveFinished(Operation call) => call.Kind switch
-    {
-        OperationKind.Ack or OperationKind.Nack => call.TokenAccepted && call.Job is not null,
-        OperationKind.Cancel => call.IsOk,
-        _ => call.Found?.IsFinished == true,
-    };
+    private static bool MayHaveFinished(Operation call) =>
+        call.Kind switch
+        {
+            OperationKind.Ack or OperationKind.Nack => call.TokenAccepted && call.Job is not null,
+            OperationKind.Cancel => call.IsOk,
+            _ => call.Found?.IsFinished == true,
+        };
 
     public void Remember(Prepared keyed) => _keyed.Add(keyed);
 
     /// <summary>Records that the outcome of a call is unknown.</summary>
     public void MarkLost(Operation call)
     {
-        if (call.IdempotencyKey is not null && _keyed.FindLast(keyed => keyed.Call == call) is { } prepared) _lost.Add(prepared);
+        if (call.IdempotencyKey is not null && _keyed.FindLast(keyed => keyed.Call == call) is { } prepared)
+            _lost.Add(prepared);
     }
 
     /// <summary>Returns a random grant from the burst. Grants stay available for reuse.</summary>
-    public Grant? AnyBurstGrant(SplitMix64 random) => _burstGrants.Count == 0 ? null : _burstGrants[(int)random.NextBelow(_burstGrants.Count)];
+    public Grant? AnyBurstGrant(SplitMix64 random) =>
+        _burstGrants.Count == 0 ? null : _burstGrants[(int)random.NextBelow(_burstGrants.Count)];
 
-    public JobId? AnyBurstJob(SplitMix64 random) => _burstJobs.Count == 0 ? null : _burstJobs[(int)random.NextBelow(_burstJobs.Count)];
+    public JobId? AnyBurstJob(SplitMix64 random) =>
+        _burstJobs.Count == 0 ? null : _burstJobs[(int)random.NextBelow(_burstJobs.Count)];
 
     /// <summary>
     /// Returns the time in microseconds at which the burst's first batch was sent. The first call sets it to the current time.
@@ -100,17 +123,21 @@ internal sealed class ClientShared
 
     /// <summary>Returns one of the most recently accepted purges, redrives and bulk changes.</summary>
     public OperationId? AnyOperation(SplitMix64 random) =>
-        _operations.Count == 0 ? null : _operations[_operations.Count - 1 - (int)random.NextBelow(Math.Min(_operations.Count, 4))];
+        _operations.Count == 0
+            ? null
+            : _operations[_operations.Count - 1 - (int)random.NextBelow(Math.Min(_operations.Count, 4))];
 
     /// <summary>Returns a listing page that has a successor. Any client may continue the listing through any node.</summary>
     public Operation? TakeListing() => _listings.TryDequeue(out Operation? page) ? page : null;
 
     public Grant? TakeGrant(SplitMix64 random)
     {
-        if (_grants.Count == 0) return null;
+        if (_grants.Count == 0)
+            return null;
         int at = (int)random.NextBelow(_grants.Count);
         Grant grant = _grants[at];
-        if (random.NextBelow(4) > 0) _grants.RemoveAt(at);
+        if (random.NextBelow(4) > 0)
+            _grants.RemoveAt(at);
         return grant;
     }
 
@@ -123,7 +150,8 @@ internal sealed class ClientShared
         Grant? odd = _grants.FindLast(grant => _replaced.TryGetValue(grant.Job, out string? payload) && grant.Payload != payload)
             ?? _grants.FindLast(grant => grant.RunAtMs > nowMs)
             ?? _grants.Where(grant => grant.ExpiresAtMs <= nowMs).MaxBy(grant => grant.ExpiresAtMs);
-        if (odd is not null) _grants.Remove(odd);
+        if (odd is not null)
+            _grants.Remove(odd);
         return odd;
     }
 
@@ -132,7 +160,8 @@ internal sealed class ClientShared
     /// </summary>
     public (JobId Job, long? Version)? AnyJob(SplitMix64 random)
     {
-        if (_jobs.Count == 0) return null;
+        if (_jobs.Count == 0)
+            return null;
         int among = random.NextBelow(2) == 0 ? Math.Min(_jobs.Count, 5) : _jobs.Count;
         return _jobs[_jobs.Count - 1 - (int)random.NextBelow(among)];
     }
@@ -141,14 +170,19 @@ internal sealed class ClientShared
     /// Returns a job to cancel. Half of the time it is a job that holds or held a unique key that other jobs compete for.
     /// </summary>
     public (JobId Job, long? Version)? AnyJobToCancel(SplitMix64 random) =>
-        _unique.Count > 0 && random.NextBelow(2) == 0 ? _unique[_unique.Count - 1 - (int)random.NextBelow(Math.Min(_unique.Count, 5))] : AnyJob(random);
+        _unique.Count > 0 && random.NextBelow(2) == 0
+            ? _unique[_unique.Count - 1 - (int)random.NextBelow(Math.Min(_unique.Count, 5))]
+            : AnyJob(random);
 
     /// <summary>
     /// Returns a recent job of a flow or, more often, a recently finished job, with its version if a read returned it.
     /// </summary>
     public (JobId Job, long? Version)? AnyJobToRetry(SplitMix64 random) =>
-        _flows.Count > 0 && random.NextBelow(3) == 0 ? _flows[_flows.Count - 1 - (int)random.NextBelow(Math.Min(_flows.Count, 12))]
-        : _finished.Count > 0 && random.NextBelow(6) > 0 ? _finished[_finished.Count - 1 - (int)random.NextBelow(Math.Min(_finished.Count, 8))] : AnyJob(random);
+        _flows.Count > 0 && random.NextBelow(3) == 0
+            ? _flows[_flows.Count - 1 - (int)random.NextBelow(Math.Min(_flows.Count, 12))]
+        : _finished.Count > 0 && random.NextBelow(6) > 0
+            ? _finished[_finished.Count - 1 - (int)random.NextBelow(Math.Min(_finished.Count, 8))]
+        : AnyJob(random);
 
     /// <summary>
     /// Returns a call with an idempotency key to repeat: one whose response was lost, a recent one that may still be in flight,
@@ -158,7 +192,8 @@ internal sealed class ClientShared
     {
         long way = random.NextBelow(3);
         List<Prepared> among = way == 0 && _lost.Count > 0 ? _lost : _keyed;
-        if (among.Count == 0) return null;
+        if (among.Count == 0)
+            return null;
         int newest = way == 2 ? among.Count : Math.Min(4, among.Count);
         return among[among.Count - 1 - (int)random.NextBelow(newest)];
     }

@@ -88,7 +88,8 @@ internal sealed class ClusterWatch
     public void AfterStep()
     {
         _time.RecordClocks();
-        foreach (SimulatedNode node in _cluster.Nodes) CheckNode(node);
+        foreach (SimulatedNode node in _cluster.Nodes)
+            CheckNode(node);
     }
 
     /// <summary>
@@ -98,7 +99,8 @@ internal sealed class ClusterWatch
     /// </summary>
     public void OnStopping(SimulatedNode node)
     {
-        if (node.Loops?.LastLoop is Loop.Log or Loop.Segments or Loop.Checkpoint or Loop.Eviction) CheckNode(node);
+        if (node.Loops?.LastLoop is Loop.Log or Loop.Segments or Loop.Checkpoint or Loop.Eviction)
+            CheckNode(node);
     }
 
     /// <summary>Returns the committed entries of a shard from index 1 through <paramref name="end"/>.</summary>
@@ -135,7 +137,8 @@ internal sealed class ClusterWatch
     private void Ended(ObservedProcess process)
     {
         LivesEnded++;
-        if (process.SlicesSeen != process.Loops.Slices && process.Findings < MaxFindingsPerProcess) LivesUnseen++;
+        if (process.SlicesSeen != process.Loops.Slices && process.Findings < MaxFindingsPerProcess)
+            LivesUnseen++;
     }
 
     /// <summary>Returns null if there is nothing to check, because a node is unchanged if none of its loops has run.</summary>
@@ -143,28 +146,39 @@ internal sealed class ClusterWatch
     {
         if (!_processes.TryGetValue(simulated.Id, out ObservedProcess? process) || process.Node != node)
         {
-            if (process is not null) Ended(process);
+            if (process is not null)
+                Ended(process);
             _processes[simulated.Id] = process = new ObservedProcess(node, simulated.Loops!, ViewsOf(node));
         }
 
         long slices = simulated.Loops!.Slices;
-        if (process.SlicesSeen == slices || process.Findings >= MaxFindingsPerProcess) return null;
+        if (process.SlicesSeen == slices || process.Findings >= MaxFindingsPerProcess)
+            return null;
         process.SlicesSeen = slices;
         return process;
     }
 
     private ReplicaView[] ViewsOf(Node node) =>
-        [.. node.Parts.Replica.Shards.Select(shard => new ReplicaView(node.Parts.Shared.Wal.Log(shard.Shard), _committed[shard.Shard.Value].Find))];
+        [
+            .. node.Parts.Replica.Shards.Select(shard => new ReplicaView(
+                node.Parts.Shared.Wal.Log(shard.Shard),
+                _committed[shard.Shard.Value].Find
+            )),
+        ];
 
     private void CheckNode(SimulatedNode node)
     {
-        if (node.Node is not { } running || ProcessOf(node, running) is not { } process) return;
+        if (node.Node is not { } running || ProcessOf(node, running) is not { } process)
+            return;
         node.Disk.IsBeingInspected = true;
         try
         {
             Check(node, running, process);
         }
-        catch (Exception exception) when (exception is StorageCorruptedException or RaftQueue.Pages.CheckpointCorruptedException && node.Damaged != CorruptedParts.None)
+        catch (Exception exception)
+            when (exception is StorageCorruptedException or RaftQueue.Pages.CheckpointCorruptedException
+                && node.Damaged != CorruptedParts.None
+            )
         {
             _cluster.AddToTimeline($"could not inspect node {node.Id}: {exception.Message}");
         }
@@ -189,7 +203,8 @@ internal sealed class ClusterWatch
         {
             _cluster.CorruptedStates.Observe(simulated.Id, replica.Apply);
             Check(simulated, replica, process.Views[replica.Shard.Value]);
-            if (hasCheckpoint && !_cluster.CorruptedStates.Has(simulated.Id, replica.Shard)) Pages.CheckCheckpoint(simulated.Id, node, replica.Shard);
+            if (hasCheckpoint && !_cluster.CorruptedStates.Has(simulated.Id, replica.Shard))
+                Pages.CheckCheckpoint(simulated.Id, node, replica.Shard);
         }
 
         Disks.Check(simulated, node, hasCheckpoint);
@@ -206,17 +221,26 @@ internal sealed class ClusterWatch
         CommittedLog committed = _committed[shard.Value];
 
         // The node has just started from a checkpoint beyond the end of its log. The stored log is discarded before it is read.
-        if (raft.Effects.LogRestart is not null) return;
-        if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm) CheckNewEntries(simulated, replica, view);
+        if (raft.Effects.LogRestart is not null)
+            return;
+        if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm)
+            CheckNewEntries(simulated, replica, view);
         CheckLeader(id, raft, shard, view);
-        if (raft.Role == Role.Leader && raft.Membership is not null) _time.CheckLeader(simulated, replica);
-        Require.That(raft.CommitIndex >= view.CommitIndex, $"P10: the commit index of node {id} went back from {view.CommitIndex} to {raft.CommitIndex} in shard {shard}");
-        if (raft.CommitIndex > view.CommitIndex) RecordCommitted(id, raft, shard, view, committed);
+        if (raft.Role == Role.Leader && raft.Membership is not null)
+            _time.CheckLeader(simulated, replica);
+        Require.That(
+            raft.CommitIndex >= view.CommitIndex,
+            $"P10: the commit index of node {id} went back from {view.CommitIndex} to {raft.CommitIndex} in shard {shard}"
+        );
+        if (raft.CommitIndex > view.CommitIndex)
+            RecordCommitted(id, raft, shard, view, committed);
         AppliedView applied = replica.Link.Applied;
-        if (applied.Index == view.AppliedIndex) return;
+        if (applied.Index == view.AppliedIndex)
+            return;
         view.AppliedIndex = applied.Index;
         _raft.OnApplied(shard, id, applied.Index.Value, applied.StateHash);
-        if (!_cluster.CorruptedStates.Has(id, shard)) Pages.Applied(id, replica, applied.Index);
+        if (!_cluster.CorruptedStates.Has(id, shard))
+            Pages.Applied(id, replica, applied.Index);
     }
 
     /// <summary>Checks a leader's election and commits.</summary>
@@ -227,9 +251,11 @@ internal sealed class ClusterWatch
     /// </remarks>
     private void CheckLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
-        if (raft.Membership is not { } membership) return;
+        if (raft.Membership is not { } membership)
+            return;
         bool hasLed = view.LeadsTerm == raft.Term;
-        if (!hasLed && raft.Role != Role.Leader) return;
+        if (!hasLed && raft.Role != Role.Leader)
+            return;
         if (!hasLed)
         {
             view.LeadsTerm = raft.Term;
@@ -240,11 +266,15 @@ internal sealed class ClusterWatch
             CheckComplete(id, shard, raft.Term, view);
         }
 
-        if (raft.CommitIndex > view.CommitIndex && (hasLed || view.Find(raft.CommitIndex)?.Term == raft.Term)) CheckCommitQuorum(id, raft, shard, view);
+        if (raft.CommitIndex > view.CommitIndex && (hasLed || view.Find(raft.CommitIndex)?.Term == raft.Term))
+            CheckCommitQuorum(id, raft, shard, view);
     }
 
-    private static JointQuorum QuorumOf(MembershipRecord membership) => new(
-        [.. membership.Voters.Select(member => (member.Id, member.Incarnation))], [.. membership.Outgoing.Select(member => (member.Id, member.Incarnation))]);
+    private static JointQuorum QuorumOf(MembershipRecord membership) =>
+        new(
+            [.. membership.Voters.Select(member => (member.Id, member.Incarnation))],
+            [.. membership.Outgoing.Select(member => (member.Id, member.Incarnation))]
+        );
 
     /// <summary>
     /// Checks a commit against every membership that was in the log since the node became leader, including one that was appended
@@ -253,25 +283,41 @@ internal sealed class ClusterWatch
     private void CheckCommitQuorum(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
         long to = raft.CommitIndex.Value;
-        if (view.Find(raft.CommitIndex) is { } last) QuorumChecker.OnCountReplicas(shard, raft.Term.Value, id, last.Index.Value, last.Term.Value);
+        if (view.Find(raft.CommitIndex) is { } last)
+            QuorumChecker.OnCountReplicas(shard, raft.Term.Value, id, last.Index.Value, last.Term.Value);
         _quorums.OnCommit(shard, raft.Term.Value, id, raft.DurableIndex.Value, view.CommitIndex.Value, to, view.Memberships);
-        while (view.Memberships.Count > 1 && view.Memberships[1].Index <= to) view.Memberships.RemoveAt(0);
+        while (view.Memberships.Count > 1 && view.Memberships[1].Index <= to)
+            view.Memberships.RemoveAt(0);
     }
 
     private void CheckNewEntries(SimulatedNode simulated, ShardReplica replica, ReplicaView view) =>
-        view.Update(replica.Raft.LastIndex, replica.Raft.LastTerm, (entry, before) => CheckEntry(simulated, replica, view, entry, before));
+        view.Update(replica.Raft.LastIndex, replica.Raft.LastTerm, (entry, before) =>
+            CheckEntry(simulated, replica, view, entry, before)
+        );
 
     private void CheckEntry(SimulatedNode simulated, ShardReplica replica, ReplicaView view, LogEntry entry, LogEntry? before)
     {
         ShardId shard = replica.Shard;
         NodeId id = simulated.Id;
-        if (entry.Membership is { } membership && view.LeadsTerm == entry.Term) view.Memberships.Add((entry.Index.Value, QuorumOf(membership)));
+        if (entry.Membership is { } membership && view.LeadsTerm == entry.Term)
+            view.Memberships.Add((entry.Index.Value, QuorumOf(membership)));
         if (before is not null)
-            _raft.OnLogEntry(shard, id, entry.Term.Value, entry.Index.Value, ReplicaView.ChecksumOf(entry), ReplicaView.ChecksumOf(before));
+            _raft.OnLogEntry(
+                shard,
+                id,
+                entry.Term.Value,
+                entry.Index.Value,
+                ReplicaView.ChecksumOf(entry),
+                ReplicaView.ChecksumOf(before)
+            );
         bool isNew = _committed[shard.Value].RecordSeen(entry, _cluster.Clock.WallUnixMs);
         long ahead = entry.Header.TimestampMs - _cluster.Clock.WallUnixMs;
-        Require.That(!isNew || ahead <= StampToleranceMs + AheadMs, $"P5: the timestamp of entry {entry.Index} of shard {shard} is {ahead} ms ahead of real time");
-        if (replica.Raft.Role == Role.Leader && replica.Raft.Term == entry.Term) _time.CheckStamp(simulated, replica, entry, before);
+        Require.That(
+            !isNew || ahead <= StampToleranceMs + AheadMs,
+            $"P5: the timestamp of entry {entry.Index} of shard {shard} is {ahead} ms ahead of real time"
+        );
+        if (replica.Raft.Role == Role.Leader && replica.Raft.Term == entry.Term)
+            _time.CheckStamp(simulated, replica, entry, before);
     }
 
     private void RecordCommitted(NodeId id, RaftNode raft, ShardId shard, ReplicaView view, CommittedLog committed)
@@ -279,7 +325,8 @@ internal sealed class ClusterWatch
         for (long at = view.CommitIndex.Value + 1; at <= raft.CommitIndex.Value; at++)
         {
             // Entries before the start of the log are covered by a checkpoint.
-            if (view.Find(new LogIndex(at)) is not { } entry) continue;
+            if (view.Find(new LogIndex(at)) is not { } entry)
+                continue;
             _raft.OnCommitted(shard, id, at, ReplicaView.ChecksumOf(entry));
             committed.Add(entry, raft.Term);
         }
@@ -293,8 +340,10 @@ internal sealed class ClusterWatch
     /// </summary>
     private void CheckComplete(NodeId id, ShardId shard, Term term, ReplicaView view)
     {
-        if (_committed[shard.Value].LastBefore(term) is not { } last) return;
-        bool has = view.FirstIndex > last.Index
+        if (_committed[shard.Value].LastBefore(term) is not { } last)
+            return;
+        bool has =
+            view.FirstIndex > last.Index
             || (view.Find(last.Index) is { } own && ReplicaView.ChecksumOf(own) == ReplicaView.ChecksumOf(last));
         Require.That(has, $"P10: node {id} leads term {term} of shard {shard} but lacks the committed entry {last}");
     }
@@ -316,12 +365,17 @@ internal sealed class ClusterWatch
     private void CheckSentMessages(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
         // Skip large non-urgent frames, which carry entries. The messages of interest are in urgent or small frames.
-        if (kind != FrameKind.Raft || (!urgent && payload.Length > MaxSmallFrameBytes)) return;
+        if (kind != FrameKind.Raft || (!urgent && payload.Length > MaxSmallFrameBytes))
+            return;
         _messages.Clear();
-        Require.That(MessageCodec.TryDecode(payload.ToArray(), _messages), $"P10: node {from} sent messages that cannot be decoded");
+        Require.That(
+            MessageCodec.TryDecode(payload.ToArray(), _messages),
+            $"P10: node {from} sent messages that cannot be decoded"
+        );
         foreach (Message message in _messages)
         {
-            if (message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply) continue;
+            if (message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply)
+                continue;
             NodeId vote = message.Kind switch
             {
                 MessageKind.VoteReply when !message.Reject => message.To,
@@ -333,7 +387,14 @@ internal sealed class ClusterWatch
             if (message is { Kind: MessageKind.VoteReply, Reject: false })
                 _quorums.OnVote(message.Shard, message.Term.Value, message.To, from, sender);
             else if (message is { Kind: MessageKind.AppendReply, Reject: false })
-                _quorums.OnAcknowledge(message.Shard, message.Term.Value, from, sender, message.Index.Value, DurableOf(from, message));
+                _quorums.OnAcknowledge(
+                    message.Shard,
+                    message.Term.Value,
+                    from,
+                    sender,
+                    message.Index.Value,
+                    DurableOf(from, message)
+                );
         }
     }
 
@@ -342,7 +403,9 @@ internal sealed class ClusterWatch
     /// truncated.
     /// </summary>
     private long? DurableOf(NodeId from, Message message) =>
-        _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term ? raft.DurableIndex.Value : null;
+        _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term
+            ? raft.DurableIndex.Value
+            : null;
 
     /// <summary>The most recent observation of one process of a node.</summary>
     private sealed class ObservedProcess(Node node, ManualLoopHost loops, ReplicaView[] views)

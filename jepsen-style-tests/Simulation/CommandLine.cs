@@ -15,11 +15,14 @@ internal static class CommandLine
     /// <exception cref="InputException">An input is invalid.</exception>
     public static int Run(RunnerOptions options)
     {
-        if (options.MutantNames is { } mutants) return MutantBuild.Run(mutants, options.Plain, options.Workers);
+        if (options.MutantNames is { } mutants)
+            return MutantBuild.Run(mutants, options.Plain, options.Workers);
         MutantBuild.Check(options.MutantName);
         if (options.Shrink is { } shrink)
         {
-            RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong failingSeed) ? RunCase.Draw(failingSeed) : InputFiles.Case(shrink);
+            RunCase failing = ulong.TryParse(shrink, NumberStyles.None, CultureInfo.InvariantCulture, out ulong failingSeed)
+                ? RunCase.Draw(failingSeed)
+                : InputFiles.Case(shrink);
             return OnOwnThread(options, () => CaseCommands.Shrink(failing));
         }
 
@@ -29,7 +32,8 @@ internal static class CommandLine
             return OnOwnThread(options, () => OneSeed.Run(run, options.Verbose));
         }
 
-        if (options.Schedule is not { } path) return new SeedRunner(options, options.Corpus is { } corpus ? InputFiles.Seeds(corpus) : []).Run();
+        if (options.Schedule is not { } path)
+            return new SeedRunner(options, options.Corpus is { } corpus ? InputFiles.Seeds(corpus) : []).Run();
         RunCase saved = InputFiles.Case(path);
         return OnOwnThread(options, () => CaseCommands.Replay(saved, path, options.Verbose));
     }
@@ -47,7 +51,8 @@ internal static class CommandLine
                 MutantBuild.Activate(options.MutantName);
                 code = act();
             },
-            StackBytes);
+            StackBytes
+        );
         worker.Start();
         worker.Join();
         return code;

@@ -33,14 +33,16 @@ internal sealed class CommittedLog
     public bool RecordSeen(LogEntry entry, long nowMs) => _seen.TryAdd((entry.Term, entry.Index), (entry, nowMs));
 
     /// <summary>Returns an entry that was seen on some node, whether or not it was committed.</summary>
-    public LogEntry? Find(Term term, LogIndex index) => _seen.TryGetValue((term, index), out (LogEntry Entry, long AtMs) seen) ? seen.Entry : null;
+    public LogEntry? Find(Term term, LogIndex index) =>
+        _seen.TryGetValue((term, index), out (LogEntry Entry, long AtMs) seen) ? seen.Entry : null;
 
     /// <summary>Returns the newest entry that was committed in a term before this one.</summary>
     public LogEntry? LastBefore(Term term)
     {
         for (int position = _lastByTerm.Count - 1; position >= 0; position--)
         {
-            if (_lastByTerm.Keys[position] < term.Value) return _lastByTerm.Values[position];
+            if (_lastByTerm.Keys[position] < term.Value)
+                return _lastByTerm.Values[position];
         }
 
         return null;
@@ -51,7 +53,8 @@ internal sealed class CommittedLog
     {
         for (int position = _memberships.Count - 1; position >= 0; position--)
         {
-            if (_memberships.Keys[position] <= index.Value) return _memberships.Values[position];
+            if (_memberships.Keys[position] <= index.Value)
+                return _memberships.Values[position];
         }
 
         return null;
@@ -61,10 +64,13 @@ internal sealed class CommittedLog
     public void Add(LogEntry entry, Term term)
     {
         int position = (int)entry.Index.Value - 1;
-        while (_entries.Count <= position) _entries.Add(null);
-        if (_entries[position] is not null) return;
+        while (_entries.Count <= position)
+            _entries.Add(null);
+        if (_entries[position] is not null)
+            return;
         _entries[position] = entry;
-        if (entry.Membership is { } membership) _memberships[entry.Index.Value] = membership;
+        if (entry.Membership is { } membership)
+            _memberships[entry.Index.Value] = membership;
         _lastByTerm[term.Value] = entry;
     }
 
@@ -84,7 +90,8 @@ internal sealed class CommittedLog
     public long LagMs(LogIndex index)
     {
         // In a failing run, a response may refer to an index that no node committed.
-        if (index.Value > _entries.Count || index.Value < 1 || _entries[(int)index.Value - 1] is not { } entry) return 0;
+        if (index.Value > _entries.Count || index.Value < 1 || _entries[(int)index.Value - 1] is not { } entry)
+            return 0;
         return Math.Max(0, _seen[(entry.Term, index)].AtMs - entry.Header.TimestampMs);
     }
 }

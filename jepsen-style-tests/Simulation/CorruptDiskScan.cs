@@ -16,7 +16,8 @@ internal sealed class CorruptDiskScan(int shards)
 
     public void Add(SimulatedNode node)
     {
-        for (int shard = 0; shard < shards; shard++) _unread[(node, shard)] = default;
+        for (int shard = 0; shard < shards; shard++)
+            _unread[(node, shard)] = default;
         Count++;
     }
 
@@ -28,15 +29,20 @@ internal sealed class CorruptDiskScan(int shards)
     {
         foreach (((SimulatedNode node, int shard), (int life, Task<ReadOutcome>? read)) in _unread.ToList())
         {
-            if (node.Node is not { } running) continue;
-            if (life == node.Lives && !read!.IsCompleted) continue;
-            if (life == node.Lives && read!.GetAwaiter().GetResult().Decided) _unread.Remove((node, shard));
-            else _unread[(node, shard)] = (node.Lives, ReadAll(running, running.Parts.Applies[shard]));
+            if (node.Node is not { } running)
+                continue;
+            if (life == node.Lives && !read!.IsCompleted)
+                continue;
+            if (life == node.Lives && read!.GetAwaiter().GetResult().Decided)
+                _unread.Remove((node, shard));
+            else
+                _unread[(node, shard)] = (node.Lives, ReadAll(running, running.Parts.Applies[shard]));
         }
 
         return _unread.Count == 0;
     }
 
     private static Task<ReadOutcome> ReadAll(Node node, ShardApply shard) =>
-        node.ReadAsync(shard.Shard, ReadConsistency.Stale, shard, static (_, all, _) => all.State.Pages.ComputeRootHash() != 0).AsTask();
+        node.ReadAsync(shard.Shard, ReadConsistency.Stale, shard, static (_, all, _) => all.State.Pages.ComputeRootHash() != 0)
+            .AsTask();
 }

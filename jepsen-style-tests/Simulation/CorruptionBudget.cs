@@ -16,7 +16,10 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// <summary>
     /// Initially no node counts as intact, because a node that never had the first entry cannot vote in its cluster.
     /// </summary>
-    private readonly Dictionary<NodeId, Impairment> _impairments = cluster.Nodes.ToDictionary(node => node.Id, _ => new Impairment(0, 0));
+    private readonly Dictionary<NodeId, Impairment> _impairments = cluster.Nodes.ToDictionary(
+        node => node.Id,
+        _ => new Impairment(0, 0)
+    );
     private readonly Dictionary<NodeId, LogIndex[]> _lastKnown = [];
     private readonly Dictionary<(NodeId Node, int Shard), MembershipRecord> _memberships = [];
 
@@ -41,21 +44,26 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            if (node.Node is not { } running) continue;
-            if (!_lastKnown.TryGetValue(node.Id, out LogIndex[]? last)) _lastKnown.Add(node.Id, last = new LogIndex[shards]);
+            if (node.Node is not { } running)
+                continue;
+            if (!_lastKnown.TryGetValue(node.Id, out LogIndex[]? last))
+                _lastKnown.Add(node.Id, last = new LogIndex[shards]);
             foreach (ShardReplica shard in running.Parts.Replica.Shards)
             {
                 int at = shard.Shard.Value;
-                if (shard.Raft.CommitIndex > _committed[at]) _committed[at] = shard.Raft.CommitIndex;
+                if (shard.Raft.CommitIndex > _committed[at])
+                    _committed[at] = shard.Raft.CommitIndex;
                 last[at] = shard.Raft.LastIndex;
-                if (shard.Raft.Membership is { } membership) _memberships[(node.Id, at)] = membership;
+                if (shard.Raft.Membership is { } membership)
+                    _memberships[(node.Id, at)] = membership;
             }
         }
 
         foreach ((NodeId id, Impairment impairment) in _impairments.ToList())
         {
             SimulatedNode node = cluster[id.Value];
-            if (node.Lives > impairment.Life && HoldsWhatIsCommitted(node) && !HasLatentCorruption(node)) _impairments.Remove(id);
+            if (node.Lives > impairment.Life && HoldsWhatIsCommitted(node) && !HasLatentCorruption(node))
+                _impairments.Remove(id);
         }
 
         HasBegun |= cluster.Nodes.Count(IsIntact) >= Majority;
@@ -83,8 +91,11 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     public string? RefusesRemoval(MembershipRecord membership, NodeId removed)
     {
         List<MemberInfo> rest = [.. membership.Voters.Where(voter => voter.Id != removed)];
-        if (rest.Count < Majority) return "too few voters are left";
-        return rest.Count(voter => IsIntact(cluster[voter.Id.Value])) > rest.Count / 2 ? null : "too few of those that stay are intact";
+        if (rest.Count < Majority)
+            return "too few voters are left";
+        return rest.Count(voter => IsIntact(cluster[voter.Id.Value])) > rest.Count / 2
+            ? null
+            : "too few of those that stay are intact";
     }
 
     /// <summary>Returns null if the victim's data may be corrupted; otherwise the reason why not.</summary>
@@ -96,8 +107,10 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     {
         Observe();
         int others = cluster.Nodes.Count(node => node != victim && IsIntact(node) && HoldsWhatIsCommitted(node));
-        if (others < Majority) return $"only {others} other nodes hold all that is committed";
-        bool isSettled = _lastKnown.TryGetValue(victim.Id, out LogIndex[]? last)
+        if (others < Majority)
+            return $"only {others} other nodes hold all that is committed";
+        bool isSettled =
+            _lastKnown.TryGetValue(victim.Id, out LogIndex[]? last)
             && Enumerable.Range(0, shards).All(shard => last[shard] <= _committed[shard]);
         return isSettled ? null : "its log holds entries that are not committed";
     }
@@ -121,9 +134,13 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// </summary>
     public void LosesPower(SimulatedNode victim)
     {
-        if (!LosesTail(victim)) return;
+        if (!LosesTail(victim))
+            return;
         TailsLost++;
-        _impairments[victim.Id] = new Impairment(victim.Lives, _impairments.TryGetValue(victim.Id, out Impairment? old) ? old.LogCorruptions : 0);
+        _impairments[victim.Id] = new Impairment(
+            victim.Lives,
+            _impairments.TryGetValue(victim.Id, out Impairment? old) ? old.LogCorruptions : 0
+        );
     }
 
     private bool LosesTail(SimulatedNode victim) => RepliesFromMemory && StoredCopies.HasUnsyncedLog(victim.Disk);
@@ -141,10 +158,12 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
         long newest = 0;
         for (int file = 0; file < StoredCopies.HardStates.Length; file++)
         {
-            for (int slot = 0; slot < StoredCopies.Slots; slot++) newest = Math.Max(newest, StoredCopies.GenerationAtSlot(disk, file, slot));
+            for (int slot = 0; slot < StoredCopies.Slots; slot++)
+                newest = Math.Max(newest, StoredCopies.GenerationAtSlot(disk, file, slot));
         }
 
-        if (StoredCopies.GenerationAtSlot(disk, corruption.File, corruption.Slot) < newest) return null;
+        if (StoredCopies.GenerationAtSlot(disk, corruption.File, corruption.Slot) < newest)
+            return null;
         long other = StoredCopies.GenerationAtSlot(disk, 1 - corruption.File, corruption.Slot);
         return other == newest || (other == 0 && corruption.IsDetectable) ? null : "an older copy of the hard state would count";
     }
@@ -153,7 +172,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// Returns whether the node's log was corrupted more than once since it was last intact. This may have destroyed both a sync
     /// mark and the data that the mark covers.
     /// </summary>
-    public bool IsLogCorruptedTwice(SimulatedNode node) => _impairments.TryGetValue(node.Id, out Impairment? impairment) && impairment.LogCorruptions > 1;
+    public bool IsLogCorruptedTwice(SimulatedNode node) =>
+        _impairments.TryGetValue(node.Id, out Impairment? impairment) && impairment.LogCorruptions > 1;
 
     /// <summary>
     /// Records corruption of a node's data. The node is not intact until it has restarted, has all committed entries, and has
@@ -177,18 +197,24 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// Returns whether corruption remains in a checkpoint page or in one of two redundant copies. The log is excluded because a
     /// start reads all of it.
     /// </summary>
-    private static bool HasLatentCorruption(SimulatedNode node) => (StoredCopies.CorruptionOn(node.Disk) & ~CorruptedParts.Log) != CorruptedParts.None;
+    private static bool HasLatentCorruption(SimulatedNode node) =>
+        (StoredCopies.CorruptionOn(node.Disk) & ~CorruptedParts.Log) != CorruptedParts.None;
 
     private bool HoldsWhatIsCommitted(SimulatedNode node)
     {
-        if (node.Node is not { } running) return false;
+        if (node.Node is not { } running)
+            return false;
         foreach (ShardReplica shard in running.Parts.Replica.Shards)
         {
             RaftNode raft = shard.Raft;
-            bool isMember = raft.Membership is { IsJoint: false } membership && membership.IsVoter(node.Id)
-                && membership.Contains(node.Id, running.Parts.Shared.Incarnation) && raft.MembershipIndex.Value > 0
+            bool isMember =
+                raft.Membership is { IsJoint: false } membership
+                && membership.IsVoter(node.Id)
+                && membership.Contains(node.Id, running.Parts.Shared.Incarnation)
+                && raft.MembershipIndex.Value > 0
                 && raft.CommitIndex >= raft.MembershipIndex;
-            if (!isMember || !raft.CanVote || raft.DurableIndex < _committed[shard.Shard.Value]) return false;
+            if (!isMember || !raft.CanVote || raft.DurableIndex < _committed[shard.Shard.Value])
+                return false;
         }
 
         return true;

@@ -1,5 +1,4 @@
 using RaftQueue.Primitives;
-
 using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
@@ -95,7 +94,8 @@ internal sealed class DiskFaults(FaultContext context)
             disk.Broken = BrokenParts.None;
             bool replaced = (fault.Salt & 1) == 1 && node.Disk == disk && context.Budget.Refuses(node) is null;
             context.Report($"node {node.Id}: its disk {(replaced ? "is replaced" : "works again")}");
-            if (replaced) context.Replace(node);
+            if (replaced)
+                context.Replace(node);
         });
         return null;
     }
@@ -112,20 +112,40 @@ internal sealed class DiskFaults(FaultContext context)
     private string? Corrupt(FaultEvent fault, SimulatedNode node)
     {
         // The schedule contains several attempts in a row, because the first often cannot be carried out.
-        bool isDone = _lastCorruption.TryGetValue(node.Id, out (FaultKind Kind, long At) last) && last.Kind == fault.Kind
+        bool isDone =
+            _lastCorruption.TryGetValue(node.Id, out (FaultKind Kind, long At) last)
+            && last.Kind == fault.Kind
             && context.Now - last.At < AttemptWindowMicroseconds;
-        if (isDone) return "an earlier try has done it";
+        if (isDone)
+            return "an earlier try has done it";
         var random = new SplitMix64(fault.Salt);
-        if (fault.Kind == FaultKind.DamageHardState) return DamageHardState(node, random);
+        if (fault.Kind == FaultKind.DamageHardState)
+            return DamageHardState(node, random);
         string? path = fault.Kind switch
         {
-            FaultKind.DamageLog => PickFile(node, $"{Directory}/wal", name => name.EndsWith(".seg", StringComparison.Ordinal), random),
-            FaultKind.DamageCheckpoint => PickFile(node, $"{Directory}/shard-{fault.Amount}", name => name == "checkpoint", random),
-            FaultKind.DamageIdentity => PickFile(node, Directory, name => name.StartsWith("identity", StringComparison.Ordinal), random),
+            FaultKind.DamageLog => PickFile(
+                node,
+                $"{Directory}/wal",
+                name => name.EndsWith(".seg", StringComparison.Ordinal),
+                random
+            ),
+            FaultKind.DamageCheckpoint => PickFile(
+                node,
+                $"{Directory}/shard-{fault.Amount}",
+                name => name == "checkpoint",
+                random
+            ),
+            FaultKind.DamageIdentity => PickFile(
+                node,
+                Directory,
+                name => name.StartsWith("identity", StringComparison.Ordinal),
+                random
+            ),
             _ => throw new InvalidOperationException($"unsupported disk fault kind {fault.Kind}"),
         };
         long used = path is null ? 0 : node.Disk.UsedLengthOf(path);
-        if (used == 0) return "there is nothing to damage";
+        if (used == 0)
+            return "there is nothing to damage";
         string what = Corrupt(node.Disk, path!, used, random, onlyFlips: fault.Kind == FaultKind.DamageIdentity);
         RecordCorruption(fault.Kind, node, $"{path}: {what}");
         return null;
@@ -133,21 +153,26 @@ internal sealed class DiskFaults(FaultContext context)
 
     private void RecordCorruption(FaultKind kind, SimulatedNode node, string what)
     {
-        context.Budget.RecordCorruption(node, kind switch
-        {
-            FaultKind.DamageLog => CorruptedParts.Log,
-            FaultKind.DamageCheckpoint => CorruptedParts.Checkpoints,
-            FaultKind.DamageHardState => CorruptedParts.HardState,
-            _ => CorruptedParts.Identity,
-        });
+        context.Budget.RecordCorruption(
+            node,
+            kind switch
+            {
+                FaultKind.DamageLog => CorruptedParts.Log,
+                FaultKind.DamageCheckpoint => CorruptedParts.Checkpoints,
+                FaultKind.DamageHardState => CorruptedParts.HardState,
+                _ => CorruptedParts.Identity,
+            }
+        );
         _lastCorruption[node.Id] = (kind, context.Now);
         context.Report($"node {node.Id}: {what}");
     }
 
     private string? DamageHardState(SimulatedNode node, SplitMix64 random)
     {
-        if (HardStateCorruption.Draw(node.Disk, random) is not { } corruption) return "there is nothing to damage";
-        if (CorruptionBudget.RefusesHardState(node.Disk, corruption) is { } reason) return reason;
+        if (HardStateCorruption.Draw(node.Disk, random) is not { } corruption)
+            return "there is nothing to damage";
+        if (CorruptionBudget.RefusesHardState(node.Disk, corruption) is { } reason)
+            return reason;
         corruption.Apply(node.Disk);
         RunTally.Count(HardStates, corruption.Way.ToString());
         RecordCorruption(FaultKind.DamageHardState, node, $"{corruption}");

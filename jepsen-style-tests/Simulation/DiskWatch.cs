@@ -30,7 +30,8 @@ internal sealed class DiskWatch
     public DiskWatch(SimulatedCluster cluster)
     {
         _cluster = cluster;
-        foreach (SimulatedNode node in cluster.Nodes) Attach(node);
+        foreach (SimulatedNode node in cluster.Nodes)
+            Attach(node);
     }
 
     /// <summary>Checks a running node after each step in which it did any work.</summary>
@@ -47,9 +48,11 @@ internal sealed class DiskWatch
                 seen = new Seen(replica, LogIndex.Zero, LogIndex.Zero);
             }
 
-            if (hasCheckpoint) CheckCheckpoint(node, running.Parts.Files[replica.Shard], running, replica.Shard);
+            if (hasCheckpoint)
+                CheckCheckpoint(node, running.Parts.Files[replica.Shard], running, replica.Shard);
             LogIndex durable = replica.Raft.DurableIndex;
-            if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable) continue;
+            if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable)
+                continue;
             // In quorum-memory mode, an entry counts as durable once it is written, and later batches do not prove that it was
             // synced.
             bool isWritten = running.Parts.Shared.Options.Durability == Durability.QuorumMemory;
@@ -64,8 +67,10 @@ internal sealed class DiskWatch
     /// <summary>Checks that the term of a message, and its vote if any, are on the sender's medium.</summary>
     public void OnMessageSent(NodeId from, Incarnation incarnation, ShardId shard, Term term, NodeId vote)
     {
-        if (!_sentHardStates.TryGetValue((incarnation, shard), out (Term Term, NodeId Vote) known)) known = default;
-        if (known.Term == term && (vote.IsNone || vote == known.Vote)) return;
+        if (!_sentHardStates.TryGetValue((incarnation, shard), out (Term Term, NodeId Vote) known))
+            known = default;
+        if (known.Term == term && (vote.IsNone || vote == known.Vote))
+            return;
         SimulatedNode node = _cluster[from.Value];
         foreach (string path in StoredCopies.HardStates)
         {
@@ -73,7 +78,10 @@ internal sealed class DiskWatch
             bool has = held is { } copy && (copy.Term > term || (copy.Term == term && (vote.IsNone || copy.Vote == vote)));
             Require.That(
                 has || node.Disk.CorruptedFiles().Contains(path),
-                $"P10: node {from} sends a message in term {term} of shard {shard}{(vote.IsNone ? "" : $" and votes for {vote}")}, but the medium has {(held is null ? "no intact copy" : $"term {held.Value.Term} and vote {held.Value.Vote}")} in {path}");
+                $"P10: node {from} sends a message in term {term} of shard "
+                    + $"{shard}{(vote.IsNone ? "" : $" and votes for {vote}")}, but the medium has "
+                    + $"{(held is null ? "no intact copy" : $"term {held.Value.Term} and vote {held.Value.Vote}")} in {path}"
+            );
         }
 
         _sentHardStates[(incarnation, shard)] = (term, vote.IsNone && known.Term == term ? known.Vote : vote);
@@ -83,7 +91,13 @@ internal sealed class DiskWatch
     public void OnStart(SimulatedNode node)
     {
         foreach (ShardReplica shard in node.Node!.Parts.Replica.Shards)
-            _stored.OnStart(shard.Shard, node.Node.Parts.Shared.Incarnation, node.Id, shard.Raft.LastIndex.Value, shard.Raft.CanVote);
+            _stored.OnStart(
+                shard.Shard,
+                node.Node.Parts.Shared.Incarnation,
+                node.Id,
+                shard.Raft.LastIndex.Value,
+                shard.Raft.CanVote
+            );
     }
 
     /// <summary>
@@ -95,25 +109,36 @@ internal sealed class DiskWatch
         Incarnation incarnation = node.Node!.Parts.Shared.Incarnation;
         foreach (ShardReplica replica in node.Node.Parts.Replica.Shards)
         {
-            if (node.Node.Parts.Shared.Wal.Recovered(replica.Shard).HardState is not { } held) continue;
-            if (!_sentHardStates.TryGetValue((incarnation, replica.Shard), out (Term Term, NodeId Vote) sent)) continue;
+            if (node.Node.Parts.Shared.Wal.Recovered(replica.Shard).HardState is not { } held)
+                continue;
+            if (!_sentHardStates.TryGetValue((incarnation, replica.Shard), out (Term Term, NodeId Vote) sent))
+                continue;
             bool keeps = held.Term > sent.Term || (held.Term == sent.Term && (sent.Vote.IsNone || held.Vote == sent.Vote));
-            Require.That(keeps, $"P10: node {node.Id} had sent term {sent.Term} and vote {sent.Vote} in shard {replica.Shard}, but starts with term {held.Term} and vote {held.Vote}");
+            Require.That(
+                keeps,
+                $"P10: node {node.Id} had sent term {sent.Term} and vote {sent.Vote} in shard {replica.Shard}, "
+                    + $"but starts with term {held.Term} and vote {held.Vote}"
+            );
         }
     }
 
     private static (Term Term, NodeId Vote)? ReadHardState(FakeDisk disk, string path, ShardId shard)
     {
         byte[] newest = StoredCopies.NewestHardState(disk.ReadMedium(path, (int)(disk.LengthOf(path) ?? 0)));
-        if (newest.Length == 0) return null;
+        if (newest.Length == 0)
+            return null;
         ReadOnlySpan<byte> row = newest.AsSpan(StoredCopies.HardStateHeader + (shard.Value * StoredCopies.HardStateRow));
-        return (new Term(BinaryPrimitives.ReadInt64LittleEndian(row)), new NodeId(BinaryPrimitives.ReadInt32LittleEndian(row[8..])));
+        return (
+            new Term(BinaryPrimitives.ReadInt64LittleEndian(row)),
+            new NodeId(BinaryPrimitives.ReadInt32LittleEndian(row[8..]))
+        );
     }
 
     private void Attach(SimulatedNode node)
     {
         FakeDisk disk = node.Disk;
-        foreach ((NodeId, string, int) old in _unsyncedAtSuperblock.Keys.Where(key => key.Item1 == node.Id).ToList()) _unsyncedAtSuperblock.Remove(old);
+        foreach ((NodeId, string, int) old in _unsyncedAtSuperblock.Keys.Where(key => key.Item1 == node.Id).ToList())
+            _unsyncedAtSuperblock.Remove(old);
         disk.OnWrite = (path, offset) =>
         {
             int location = (int)(offset / PageStore.PageSize);
@@ -128,9 +153,14 @@ internal sealed class DiskWatch
         bool found = false;
         for (long at = Math.Max(from.Value + 1, to.Value - MaxEntries + 1); at <= to.Value; at++)
         {
-            if (running.Parts.Shared.Wal.LocationOf(shard, new LogIndex(at)) is not { } location) continue;
+            if (running.Parts.Shared.Wal.LocationOf(shard, new LogIndex(at)) is not { } location)
+                continue;
             bool isDurable = location.Path is not null && node.Disk.IsDurable(location.Path, location.Offset, location.Bytes);
-            Require.That(isDurable, $"P10: node {node.Id} considers entry {at} of shard {shard} durable, but the medium does not have it at {location}");
+            Require.That(
+                isDurable,
+                $"P10: node {node.Id} considers entry {at} of shard {shard} durable, "
+                    + $"but the medium does not have it at {location}"
+            );
             found = true;
         }
 
@@ -144,25 +174,40 @@ internal sealed class DiskWatch
     private void RecordStored(SimulatedNode node, Node running, bool grew)
     {
         bool isMarked = running.Parts.Shared.Wal.IsMarked;
-        if (!isMarked && !grew) return;
+        if (!isMarked && !grew)
+            return;
         foreach (ShardReplica replica in running.Parts.Replica.Shards)
         {
             ref Seen seen = ref CollectionsMarshal.GetValueRefOrAddDefault(_seen, (node.Id, replica.Shard), out _);
-            LogIndex proven = isMarked ? replica.Raft.DurableIndex : grew ? seen.Before : LogIndex.Zero;
+            LogIndex proven =
+                isMarked ? replica.Raft.DurableIndex
+                : grew ? seen.Before
+                : LogIndex.Zero;
             if (proven > LogIndex.Zero)
-                _stored.OnStored(replica.Shard, running.Parts.Shared.Incarnation, LogIndex.Min(proven, replica.Raft.CommitIndex).Value);
-            if (grew) seen = seen with { Before = seen.Durable };
+                _stored.OnStored(
+                    replica.Shard,
+                    running.Parts.Shared.Incarnation,
+                    LogIndex.Min(proven, replica.Raft.CommitIndex).Value
+                );
+            if (grew)
+                seen = seen with { Before = seen.Durable };
         }
     }
 
     private void CheckCheckpoint(SimulatedNode node, CheckpointFile file, Node running, ShardId shard)
     {
-        if (file.NewestState is not { } newest || _newest.GetValueOrDefault(file) == newest) return;
+        if (file.NewestState is not { } newest || _newest.GetValueOrDefault(file) == newest)
+            return;
         _newest[file] = newest;
         string path = running.Parts.Shared.Options.DataDirectory + $"/shard-{shard.Value}/checkpoint";
-        if (!_unsyncedAtSuperblock.TryGetValue((node.Id, path, newest.Place), out IReadOnlySet<long>? unsynced)) return;
+        if (!_unsyncedAtSuperblock.TryGetValue((node.Id, path, newest.Place), out IReadOnlySet<long>? unsynced))
+            return;
         long? missing = unsynced.Where(page => newest.Map.Contains((uint)page)).Select(page => (long?)page).FirstOrDefault();
-        Require.That(missing is null, $"P10: node {node.Id} wrote the superblock of shard {shard} at {newest.Superblock.Info.Index} before slot {missing} was on the medium");
+        Require.That(
+            missing is null,
+            $"P10: node {node.Id} wrote the superblock of shard {shard} at {newest.Superblock.Info.Index} before slot "
+                + $"{missing} was on the medium"
+        );
     }
 
     /// <summary>The most recent observation of a replica.</summary>

@@ -8,7 +8,12 @@ namespace RaftQueue.Simulation;
 /// </param>
 /// <param name="Replace">Gives a node an empty disk.</param>
 internal sealed record FaultContext(
-    SimulatedCluster Cluster, History History, CorruptionBudget Budget, Action<long, Action> Later, Action<SimulatedNode> Replace)
+    SimulatedCluster Cluster,
+    History History,
+    CorruptionBudget Budget,
+    Action<long, Action> Later,
+    Action<SimulatedNode> Replace
+)
 {
     public long Now => Cluster.Clock.MonotonicMicroseconds;
 

@@ -9,7 +9,14 @@ namespace RaftQueue.Simulation;
 /// as which sectors survive a power loss, comes from <see cref="Salt"/> alone.
 /// </remarks>
 internal sealed record FaultEvent(
-    long AtMs, FaultKind Kind, FaultTarget Node, FaultTarget Other = default, long DurationMs = 0, long Amount = 0, ulong Salt = 0)
+    long AtMs,
+    FaultKind Kind,
+    FaultTarget Node,
+    FaultTarget Other = default,
+    long DurationMs = 0,
+    long Amount = 0,
+    ulong Salt = 0
+)
 {
     /// <summary>Parses the output of <see cref="ToString"/>.</summary>
     public static FaultEvent Parse(string line)
@@ -18,11 +25,13 @@ internal sealed record FaultEvent(
         foreach (string field in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             int split = field.IndexOf('=', StringComparison.Ordinal);
-            if (split < 0) throw new FormatException($"invalid fault: '{line}'");
+            if (split < 0)
+                throw new FormatException($"invalid fault: '{line}'");
             fields[field[..split]] = field[(split + 1)..];
         }
 
-        long Number(string name) => fields.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : 0;
+        long Number(string name) =>
+            fields.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : 0;
         return new FaultEvent(
             Number("at"),
             Enum.Parse<FaultKind>(fields["kind"]),
@@ -30,15 +39,21 @@ internal sealed record FaultEvent(
             fields.TryGetValue("other", out string? other) ? FaultTarget.Parse(other) : default,
             Number("for"),
             Number("amount"),
-            fields.TryGetValue("salt", out string? salt) ? ulong.Parse(salt, NumberStyles.HexNumber, CultureInfo.InvariantCulture) : 0);
+            fields.TryGetValue("salt", out string? salt)
+                ? ulong.Parse(salt, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+                : 0
+        );
     }
 
     public override string ToString()
     {
         string text = string.Create(CultureInfo.InvariantCulture, $"at={AtMs} kind={Kind} node={Node}");
-        if (Other != default) text += $" other={Other}";
-        if (DurationMs != 0) text += string.Create(CultureInfo.InvariantCulture, $" for={DurationMs}");
-        if (Amount != 0) text += string.Create(CultureInfo.InvariantCulture, $" amount={Amount}");
+        if (Other != default)
+            text += $" other={Other}";
+        if (DurationMs != 0)
+            text += string.Create(CultureInfo.InvariantCulture, $" for={DurationMs}");
+        if (Amount != 0)
+            text += string.Create(CultureInfo.InvariantCulture, $" amount={Amount}");
         return Salt == 0 ? text : text + string.Create(CultureInfo.InvariantCulture, $" salt={Salt:x}");
     }
 }

@@ -47,7 +47,9 @@ internal sealed class FaultInjector
         cluster.NodeFailed = NodeFailed;
         cluster.Network.PageMissing = id =>
             Require.That(
-                StartChecker.MayLackPages(cluster[id.Value]), $"P10: node {id} lacks a page of the checkpoint that it is sending, although no fault was injected into its disk");
+                StartChecker.MayLackPages(cluster[id.Value]),
+                $"P10: node {id} lacks a page of the checkpoint that it is sending, although no fault was injected into its disk"
+            );
     }
 
     public CorruptionBudget Budget { get; }
@@ -100,7 +102,8 @@ internal sealed class FaultInjector
             string? skipReason = Inject(fault);
             SortedDictionary<FaultKind, int> counts = skipReason is null ? _injected : _skipped;
             counts[fault.Kind] = counts.GetValueOrDefault(fault.Kind) + 1;
-            if (skipReason is not null) _history.Fault($"left out, {skipReason}: {fault}");
+            if (skipReason is not null)
+                _history.Fault($"left out, {skipReason}: {fault}");
             worked = true;
         }
 
@@ -119,7 +122,8 @@ internal sealed class FaultInjector
             {
                 // Restart the node so that its startup checks read the corrupt data now.
                 CorruptDisks.Add(node);
-                if (node.IsRunning) Crash(node, CrashMode.ProcessDeath, new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs));
+                if (node.IsRunning)
+                    Crash(node, CrashMode.ProcessDeath, new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs));
             }
             else if (node.IsRunning && !StoredCopies.HasIntactHardState(node.Disk))
             {
@@ -142,7 +146,8 @@ internal sealed class FaultInjector
         foreach (SimulatedNode node in _cluster.Nodes.Where(node => !healed.Contains(node.Id)))
         {
             node.Loops?.MakeStallsPermanent();
-            if (node.IsPaused) node.PausedUntilMicroseconds = ManualLoopHost.Forever;
+            if (node.IsPaused)
+                node.PausedUntilMicroseconds = ManualLoopHost.Forever;
         }
 
         foreach (SimulatedNode node in _cluster.Nodes.Where(node => healed.Contains(node.Id)))
@@ -173,10 +178,15 @@ internal sealed class FaultInjector
         RunDue();
         foreach (SimulatedNode node in _cluster.Nodes)
         {
-            if (!node.IsRunning && IsHealed(node)) Start(node);
+            if (!node.IsRunning && IsHealed(node))
+                Start(node);
         }
 
-        return _cluster.Nodes.TrueForAll(node => !IsHealed(node) || (node.Node is { } running && !_stopping.ContainsKey(node.Id) && !running.Parts.Shared.IsDiskFull)) && _endings.Count == 0;
+        return _cluster.Nodes.TrueForAll(node =>
+                !IsHealed(node)
+                || (node.Node is { } running && !_stopping.ContainsKey(node.Id) && !running.Parts.Shared.IsDiskFull)
+            )
+            && _endings.Count == 0;
     }
 
     /// <summary>Adds removed members back to their shards, one step per call. Call this after <see cref="HealAll"/>.</summary>
@@ -187,7 +197,8 @@ internal sealed class FaultInjector
     /// </summary>
     public void ClearCorruption()
     {
-        foreach (SimulatedNode node in _cluster.Nodes) node.Damaged = CorruptedParts.None;
+        foreach (SimulatedNode node in _cluster.Nodes)
+            node.Damaged = CorruptedParts.None;
     }
 
     /// <summary>Injects a permanent fault into a node.</summary>
@@ -203,7 +214,8 @@ internal sealed class FaultInjector
     /// <summary>Injects a fault. Returns null on success, or the reason why it cannot be injected.</summary>
     private string? Inject(FaultEvent fault)
     {
-        if (fault.Node.Resolve(_cluster) is not { } node) return $"nobody is {fault.Node}";
+        if (fault.Node.Resolve(_cluster) is not { } node)
+            return $"nobody is {fault.Node}";
         switch (fault.Kind)
         {
             case <= FaultKind.SpoilTransfers:
@@ -218,7 +230,8 @@ internal sealed class FaultInjector
                 return null;
             case FaultKind.CrashInDisk:
                 // If the node is down, it crashes while it starts.
-                if (_stopping.ContainsKey(node.Id)) return "the node is stopping";
+                if (_stopping.ContainsKey(node.Id))
+                    return "the node is stopping";
                 _armed[node.Id] = fault;
                 node.Disk.CrashAtOperation = node.Disk.Operations + fault.Amount;
                 return null;
@@ -263,14 +276,16 @@ internal sealed class FaultInjector
                 node.Sleep(fault.DurationMs);
                 return null;
             case FaultKind.HandOver:
-                if (fault.Other.Resolve(_cluster) is not { } other || other == node) return "no other node";
+                if (fault.Other.Resolve(_cluster) is not { } other || other == node)
+                    return "no other node";
                 _history.Fault($"node {node.Id} is asked to hand shard {fault.Amount} over to node {other.Id}");
                 node.Node!.Parts.Replica.Post(new HandOver(new ShardId((ushort)fault.Amount), other.Id));
                 return null;
             case FaultKind.RemoveMember or FaultKind.AddLearner or FaultKind.PromoteLearner:
                 return _members.Inject(fault, node);
             case FaultKind.Stop:
-                if (_stopping.ContainsKey(node.Id)) return "the node is stopping";
+                if (_stopping.ContainsKey(node.Id))
+                    return "the node is stopping";
                 node.Disk.CrashAtOperation = null;
                 _history.Fault($"node {node.Id} is asked to stop");
                 _stopping.Add(node.Id, (node.Node!.StopAsync(TimeSpan.FromMilliseconds(fault.Amount)), fault.DurationMs));
@@ -287,8 +302,10 @@ internal sealed class FaultInjector
     {
         bool planned = exception is SimulatedCrashException && _armed.ContainsKey(node.Id);
         bool differs = exception is StateDivergedException && _cluster.CorruptedStates.MayStop(node);
-        if (!planned && !differs && !IsExplainedByDiskFault(node, exception)) return exception.InnerException is { } inner && NodeFailed(node, inner);
-        FaultEvent fault = _armed.GetValueOrDefault(node.Id) ?? new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs, Salt: node.FailSalt);
+        if (!planned && !differs && !IsExplainedByDiskFault(node, exception))
+            return exception.InnerException is { } inner && NodeFailed(node, inner);
+        FaultEvent fault = _armed.GetValueOrDefault(node.Id)
+            ?? new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs, Salt: node.FailSalt);
         _history.Fault($"node {node.Id} fails: {exception.Message}");
         OnStopping?.Invoke(node);
         Crash(node, (fault.Salt & 1) == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath, fault);
@@ -299,20 +316,22 @@ internal sealed class FaultInjector
     /// Returns whether a disk fault explains the exception: either an operation failed in this process, or the data was corrupted
     /// earlier. An I/O error does not excuse later processes, which find only what a crash at that point would have left behind.
     /// </summary>
-    private static bool IsExplainedByDiskFault(SimulatedNode node, Exception exception) => exception switch
-    {
-        DiskException => node.HasFailed,
-        StorageCorruptedException => node.Damaged.HasFlag(CorruptedParts.Log),
-        Pages.CheckpointCorruptedException => node.Damaged.HasFlag(CorruptedParts.Checkpoints),
-        _ => false,
-    };
+    private static bool IsExplainedByDiskFault(SimulatedNode node, Exception exception) =>
+        exception switch
+        {
+            DiskException => node.HasFailed,
+            StorageCorruptedException => node.Damaged.HasFlag(CorruptedParts.Log),
+            Pages.CheckpointCorruptedException => node.Damaged.HasFlag(CorruptedParts.Checkpoints),
+            _ => false,
+        };
 
     private string? CutClients(FaultEvent fault, SimulatedNode node)
     {
         bool breaks = (fault.Salt & 1) == 1;
         _history.Fault($"clients do not reach node {node.Id} for {fault.DurationMs} ms{(breaks ? ", connections break" : "")}");
         node.IsCutFromClients = true;
-        if (breaks) node.ClientBreaks++;
+        if (breaks)
+            node.ClientBreaks++;
         Later(fault.DurationMs, () => node.IsCutFromClients = false);
         return null;
     }
@@ -320,28 +339,35 @@ internal sealed class FaultInjector
     private string? CorruptState(FaultEvent fault, SimulatedNode node)
     {
         var shard = new ShardId((ushort)fault.Amount);
-        if ((Budget.Refuses(node) ?? _cluster.CorruptedStates.Flip(node, shard)) is { } reason) return reason;
+        if ((Budget.Refuses(node) ?? _cluster.CorruptedStates.Flip(node, shard)) is { } reason)
+            return reason;
         _history.Fault($"node {node.Id}: a bit flips in its state of shard {shard}");
-        Later(fault.DurationMs, () => FaultTarget.LeaderOf(shard.Value).Resolve(_cluster)?.Node!.Parts.Replica.Post(new ForceCheckpointPosition(shard)));
+        Later(fault.DurationMs, () =>
+            FaultTarget.LeaderOf(shard.Value).Resolve(_cluster)?.Node!.Parts.Replica.Post(new ForceCheckpointPosition(shard))
+        );
         return null;
     }
 
     private void Crash(SimulatedNode node, CrashMode mode, FaultEvent fault, bool silently = false)
     {
         Budget.Observe();
-        if (mode == CrashMode.PowerLoss && Budget.RefusesPowerLoss(node) is not null) mode = CrashMode.ProcessDeath;
-        if (mode == CrashMode.PowerLoss) Budget.LosesPower(node);
+        if (mode == CrashMode.PowerLoss && Budget.RefusesPowerLoss(node) is not null)
+            mode = CrashMode.ProcessDeath;
+        if (mode == CrashMode.PowerLoss)
+            Budget.LosesPower(node);
         _stopping.Remove(node.Id);
         _armed.Remove(node.Id);
         node.Wake();
         _history.Fault($"node {node.Id} crashes: {mode}{(silently ? ", and nobody is told" : "")}");
         _cluster.Crash(node, mode, new SplitMix64(fault.Salt), silently);
-        if (IsHealed(node)) Later(fault.DurationMs, () => Start(node));
+        if (IsHealed(node))
+            Later(fault.DurationMs, () => Start(node));
     }
 
     private void Start(SimulatedNode node)
     {
-        if (node.IsRunning) return;
+        if (node.IsRunning)
+            return;
         _history.Fault($"node {node.Id} starts");
         Startup.BeforeStart(node);
         try
@@ -355,7 +381,8 @@ internal sealed class FaultInjector
         }
 
         // Replace the data directory, as an operator would after reading that the node has lost its hard state.
-        if (Startup.CheckSuccess(node)) Later(RetryMs, () => Replace(node));
+        if (Startup.CheckSuccess(node))
+            Later(RetryMs, () => Replace(node));
     }
 
     private void StartFailed(SimulatedNode node, Exception exception)
@@ -372,20 +399,25 @@ internal sealed class FaultInjector
         // Transient errors and a full disk go away, so the start is retried. A directory that is no longer usable is replaced.
         _cluster.Network.Leave(node.Id);
         node.Disk.Crash(CrashMode.ProcessDeath);
-        if (!IsHealed(node)) return;
+        if (!IsHealed(node))
+            return;
         Later(RetryMs, () =>
         {
             // Another attempt may have started the node in the meantime, and one replacement is enough.
-            if (!isLost) Start(node);
-            else if (!node.IsRunning) Replace(node);
+            if (!isLost)
+                Start(node);
+            else if (!node.IsRunning)
+                Replace(node);
         });
     }
 
     /// <summary>Erases a node's disk.</summary>
     private string? Wipe(FaultEvent fault, SimulatedNode victim)
     {
-        if (_stopping.ContainsKey(victim.Id)) return "the node is stopping";
-        if (Budget.Refuses(victim) is { } reason) return reason;
+        if (_stopping.ContainsKey(victim.Id))
+            return "the node is stopping";
+        if (Budget.Refuses(victim) is { } reason)
+            return reason;
         _history.Fault($"node {victim.Id} is wiped");
         EraseDisk(victim);
         Later(fault.DurationMs, () => Start(victim));
@@ -417,18 +449,21 @@ internal sealed class FaultInjector
     /// <summary>Marks nodes that have completed a requested shutdown as down. Returns true if there were any.</summary>
     public bool ReapStopped()
     {
-        if (_stopping.Count == 0) return false;
+        if (_stopping.Count == 0)
+            return false;
         bool worked = false;
         foreach ((NodeId id, (Task stopped, long downMs)) in _stopping.ToList())
         {
-            if (!stopped.IsCompleted) continue;
+            if (!stopped.IsCompleted)
+                continue;
             Require.That(stopped.IsCompletedSuccessfully, $"node {id} must stop without an error: {stopped.Exception}");
             _stopping.Remove(id);
             SimulatedNode node = _cluster[id.Value];
             Budget.Observe();
             _cluster.ReleaseProcess(node);
             _history.Fault($"node {id} has stopped");
-            if (IsHealed(node)) Later(downMs, () => Start(node));
+            if (IsHealed(node))
+                Later(downMs, () => Start(node));
             worked = true;
         }
 

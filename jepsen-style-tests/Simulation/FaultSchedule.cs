@@ -14,7 +14,9 @@ internal sealed record FaultSchedule(IReadOnlyList<FaultEvent> Events)
     public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) => new SeededFaultGenerator(plan, streams).All();
 
     public static FaultSchedule Parse(string text) =>
-        new([.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(FaultEvent.Parse)]);
+        new([
+            .. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(FaultEvent.Parse),
+        ]);
 
     /// <summary>Returns a copy without the events at the given indexes.</summary>
     public FaultSchedule Without(IReadOnlySet<int> indexes) => new([.. Events.Where((_, index) => !indexes.Contains(index))]);

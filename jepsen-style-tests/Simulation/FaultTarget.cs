@@ -13,20 +13,24 @@ internal readonly record struct FaultTarget(bool IsLeader, int Number)
 
     public static FaultTarget LeaderOf(int shard) => new(true, shard);
 
-    public static FaultTarget Parse(string text) => text.StartsWith(LeaderPrefix, StringComparison.Ordinal)
-        ? LeaderOf(int.Parse(text.AsSpan(LeaderPrefix.Length), CultureInfo.InvariantCulture))
-        : Node(int.Parse(text.AsSpan(1), CultureInfo.InvariantCulture));
+    public static FaultTarget Parse(string text) =>
+        text.StartsWith(LeaderPrefix, StringComparison.Ordinal)
+            ? LeaderOf(int.Parse(text.AsSpan(LeaderPrefix.Length), CultureInfo.InvariantCulture))
+            : Node(int.Parse(text.AsSpan(1), CultureInfo.InvariantCulture));
 
     /// <summary>Returns the node that is currently targeted, or null if the shard has no leader.</summary>
     public SimulatedNode? Resolve(SimulatedCluster cluster)
     {
-        if (!IsLeader) return cluster[Number];
+        if (!IsLeader)
+            return cluster[Number];
         SimulatedNode? found = null;
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            if (node.Node?.Parts.Replica.Shards[Number].Raft is not { Role: Consensus.Role.Leader } raft) continue;
+            if (node.Node?.Parts.Replica.Shards[Number].Raft is not { Role: Consensus.Role.Leader } raft)
+                continue;
             // A partitioned leader may still consider itself the leader of an older term.
-            if (found is null || raft.Term > found.Node!.Parts.Replica.Shards[Number].Raft.Term) found = node;
+            if (found is null || raft.Term > found.Node!.Parts.Replica.Shards[Number].Raft.Term)
+                found = node;
         }
 
         return found;

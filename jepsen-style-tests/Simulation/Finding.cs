@@ -34,8 +34,10 @@ internal sealed record Finding(string Property, string Message, string Location)
     {
         for (Exception? at = exception; at is not null; at = at.InnerException)
         {
-            if (at is InvariantViolationException) return new Finding(InvariantName, at.Message, $"{exception}");
-            if (at is PropertyViolatedException { Property: { Length: > 0 } property }) return new Finding(property, at.Message, $"{exception.StackTrace}");
+            if (at is InvariantViolationException)
+                return new Finding(InvariantName, at.Message, $"{exception}");
+            if (at is PropertyViolatedException { Property: { Length: > 0 } property })
+                return new Finding(property, at.Message, $"{exception.StackTrace}");
         }
 
         return new Finding(exception.GetType().Name, exception.Message, $"{exception}");

@@ -20,8 +20,13 @@ internal sealed class Findings(Func<Finding, string> buildReport)
     public void Record(Exception exception)
     {
         var finding = Finding.Of(exception);
-        if (_all.Count == 0) Report = buildReport(finding);
-        if (_all.Count(known => known.Property == finding.Property) < MaxPerProperty && !_all.Exists(known => known.Message == finding.Message)) _all.Add(finding);
+        if (_all.Count == 0)
+            Report = buildReport(finding);
+        if (
+            _all.Count(known => known.Property == finding.Property) < MaxPerProperty
+            && !_all.Exists(known => known.Message == finding.Message)
+        )
+            _all.Add(finding);
     }
 
     /// <summary>Runs the action and returns whether it completed. An exception is recorded as a finding.</summary>

@@ -11,10 +11,12 @@ internal static class FinishingCapacity
     public static bool IsExhausted(Node node, int bodyBytes)
     {
         var inFlight = new List<PendingRequest>();
-        foreach (ShardReplica replica in node.Parts.Replica.Shards) node.Parts.Shared.Replies.CopyTo(replica.Shard, inFlight);
+        foreach (ShardReplica replica in node.Parts.Replica.Shards)
+            node.Parts.Shared.Replies.CopyTo(replica.Shard, inFlight);
         int requests = inFlight.Count(request => request.IsFinishing);
         long bytes = inFlight.Where(request => request.IsFinishing).Sum(request => (long)request.Body.Length);
         NodeOptions options = node.Parts.Shared.Options;
-        return requests >= options.MaxPendingRequests || bytes + bodyBytes > ReplyTable.BytesFor(finishing: true, options.MaxPendingBytes) - options.MaxPendingBytes;
+        return requests >= options.MaxPendingRequests
+            || bytes + bodyBytes > ReplyTable.BytesFor(finishing: true, options.MaxPendingBytes) - options.MaxPendingBytes;
     }
 }

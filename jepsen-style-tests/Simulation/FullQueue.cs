@@ -23,12 +23,17 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         int capacity = 1 + (int)random.NextBelow(3);
         if (end.Limit(queue, capacity))
         {
-            for (int i = capacity + 2 + (int)random.NextBelow(5); i > 0; i--) Enqueue(queue);
+            for (int i = capacity + 2 + (int)random.NextBelow(5); i > 0; i--)
+                Enqueue(queue);
             int admitted = RecordCompleted();
             // Any of them may have been rejected because of low node limits or a full state.
-            Require.That(_waiting.Count == 0 || admitted == capacity, $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {admitted} jobs and has a limit of {capacity}");
+            Require.That(
+                _waiting.Count == 0 || admitted == capacity,
+                $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {admitted} jobs and has a limit of {capacity}"
+            );
             RunTally.Count(tally.Healed, "enqueues that waited for capacity", _waiting.Count);
-            while (_waiting.Count > 0) FreeOneSlot(queue);
+            while (_waiting.Count > 0)
+                FreeOneSlot(queue);
         }
 
         end.DrainQueue(queue);
@@ -53,7 +58,11 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
             return;
         }
 
-        cluster.RunUntil(() => _waiting.Exists(call => call.Answer.IsCompleted), $"a waiting enqueue is admitted once there is capacity: {_waiting[0].Call}", SoonMs);
+        cluster.RunUntil(
+            () => _waiting.Exists(call => call.Answer.IsCompleted),
+            $"a waiting enqueue is admitted once there is capacity: {_waiting[0].Call}",
+            SoonMs
+        );
         cluster.RunFor(ArrivedMs);
         int admitted = RecordCompleted();
         Require.That(admitted <= 1, $"P11: {queue} had capacity for one job but admitted {admitted}");
@@ -66,10 +75,12 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         int admitted = 0;
         foreach ((Operation call, Task<CommandOutcome> answer) in _waiting)
         {
-            if (!answer.IsCompleted) continue;
+            if (!answer.IsCompleted)
+                continue;
             ClientResponses.Record(call, answer.GetAwaiter().GetResult());
             history.Returned(call);
-            if (call.IsOk) admitted++;
+            if (call.IsOk)
+                admitted++;
         }
 
         _waiting.RemoveAll(call => call.Answer.IsCompleted);

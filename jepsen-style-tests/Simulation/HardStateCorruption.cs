@@ -21,13 +21,23 @@ internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int
     {
         int file = (int)random.NextBelow(StoredCopies.HardStates.Length);
         int slot = (int)random.NextBelow(StoredCopies.Slots);
-        if (StoredCopies.HardStateAt(disk, file, slot) is not { } copy) return null;
+        if (StoredCopies.HardStateAt(disk, file, slot) is not { } copy)
+            return null;
         var way = (DiskCorruptionKind)random.NextBelow(Enum.GetValues<DiskCorruptionKind>().Length);
         int used = copy.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         // Usually copy from the other file or the other slot, and sometimes from a file that is not a hard state.
-        string[] sources = [StoredCopies.HardStates[1 - file], StoredCopies.HardStates[file], StoredCopies.HardStates[1 - file], "/data/identity"];
+        string[] sources =
+        [
+            StoredCopies.HardStates[1 - file],
+            StoredCopies.HardStates[file],
+            StoredCopies.HardStates[1 - file],
+            "/data/identity",
+        ];
         string source = sources[(int)random.NextBelow(sources.Length)];
-        int at = way == DiskCorruptionKind.Misdirected ? (int)random.NextBelow(StoredCopies.Slots) : 1 + (int)random.NextBelow(used - 1);
+        int at =
+            way == DiskCorruptionKind.Misdirected
+                ? (int)random.NextBelow(StoredCopies.Slots)
+                : 1 + (int)random.NextBelow(used - 1);
         return disk.FileExists(source) ? new HardStateCorruption(way, file, slot, at, source) : null;
     }
 
@@ -55,7 +65,8 @@ internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int
         }
     }
 
-    public override string ToString() => $"{Path}, place {Slot}: {Way switch
+    public override string ToString() =>
+        $"{Path}, place {Slot}: {Way switch
     {
         DiskCorruptionKind.Torn => $"from byte {At} on what stood there before",
         DiskCorruptionKind.Misdirected => $"what stands in {Source}, place {At}",

@@ -27,7 +27,12 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
 
     public void Verify(Workload workload)
     {
-        foreach (IGrouping<ShardId, string> shard in Enumerable.Range(0, workload.Queues).Select(queue => $"q{queue}").GroupBy(end.ShardOf))
+        foreach (
+            IGrouping<ShardId, string> shard in Enumerable
+                .Range(0, workload.Queues)
+                .Select(queue => $"q{queue}")
+                .GroupBy(end.ShardOf)
+        )
             VerifyShard([.. shard]);
     }
 
@@ -35,25 +40,33 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
     {
         // A request whose wait expires picks up leftover jobs, which would hide a missed wake-up.
         int oneIn = random.NextBelow(2) == 0 ? 4 : int.MaxValue;
-        for (int i = 4 + (int)random.NextBelow(9); i > 0; i--) Wait(queues, endsNow: random.NextBelow(oneIn) == 0);
+        for (int i = 4 + (int)random.NextBelow(9); i > 0; i--)
+            Wait(queues, endsNow: random.NextBelow(oneIn) == 0);
         cluster.RunFor(ArrivedMs);
         for (int i = 4 + (int)random.NextBelow(9); i > 0; i--)
         {
             SimulatedNode node = AnyNode();
             Send(_enqueues, node, end.Enqueue(node, queues[random.NextBelow(queues.Length)], isSteady: true));
-            if (random.NextBelow(8) == 0) cluster.Step(cluster.Clock.MonotonicMicroseconds + random.NextBelow(WindowMs * 1000));
+            if (random.NextBelow(8) == 0)
+                cluster.Step(cluster.Clock.MonotonicMicroseconds + random.NextBelow(WindowMs * 1000));
         }
 
         cluster.RunUntil(() => _enqueues.TrueForAll(call => call.Answer.IsCompleted), "new jobs are accepted or rejected");
-        cluster.RunUntil(() => FindStarvedRequest() is null, "no job is ready while a lease request is waiting for its queue", SoonMs);
+        cluster.RunUntil(
+            () => FindStarvedRequest() is null,
+            "no job is ready while a lease request is waiting for its queue",
+            SoonMs
+        );
         RunTally.Count(tally.Healed, "lease requests that waited concurrently", _waiting.Count);
         cluster.RunUntil(() => _waiting.TrueForAll(call => call.Answer.IsCompleted), "lease requests complete", 2 * WaitMs);
         RecordAll(_enqueues);
         List<Operation> leases = RecordAll(_waiting);
         // A retry returns the same leases as the original request.
         Grant[] grants = [.. leases.SelectMany(lease => lease.Grants).DistinctBy(grant => grant.Fence)];
-        if (grants.Length > 0) end.Finish(AnyNode(), grants);
-        foreach (string queue in queues) end.DrainQueue(queue);
+        if (grants.Length > 0)
+            end.Finish(AnyNode(), grants);
+        foreach (string queue in queues)
+            end.DrainQueue(queue);
     }
 
     private void Wait(string[] queues, bool endsNow)
@@ -63,9 +76,17 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
         string? key = random.NextBelow(4) == 0 ? $"idle {history.NextId}" : null;
         SimulatedNode node = AnyNode();
         long maxBytes = random.NextBelow(3) > 0 ? 0 : ClientCommands.LeaseBytes;
-        (Operation call, byte[] body) = end.Lease(node, wanted, ClientRequests.MaxJobsPerLease, waitMs: waitMs, maxBytes: maxBytes, key: key);
+        (Operation call, byte[] body) = end.Lease(
+            node,
+            wanted,
+            ClientRequests.MaxJobsPerLease,
+            waitMs: waitMs,
+            maxBytes: maxBytes,
+            key: key
+        );
         Send(_waiting, node, (call, body));
-        if (key is null) return;
+        if (key is null)
+            return;
         SimulatedNode other = AnyNode();
         Operation again = call.Repeat(history.NextId, call.Client, other.Id.Value, call.Shard, history.NextNs());
         again.Life = other.Lives;
@@ -73,7 +94,8 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
     }
 
     /// <summary>Returns a request that is still waiting although a job is ready for it.</summary>
-    private Operation? FindStarvedRequest() => _waiting.Find(call => !call.Answer.IsCompleted && call.Call.Queues.Any(HasReady)).Call;
+    private Operation? FindStarvedRequest() =>
+        _waiting.Find(call => !call.Answer.IsCompleted && call.Call.Queues.Any(HasReady)).Call;
 
     private bool HasReady(string queue)
     {
@@ -84,8 +106,11 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
 
     private SimulatedNode AnyNode() => cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
 
-    private void Send(List<(Operation Call, Task<CommandOutcome> Answer)> calls, SimulatedNode node, (Operation Call, byte[] Body) call) =>
-        calls.Add((call.Call, SeedEnd.Send(history, call.Call, node.Node!, call.Body)));
+    private void Send(
+        List<(Operation Call, Task<CommandOutcome> Answer)> calls,
+        SimulatedNode node,
+        (Operation Call, byte[] Body) call
+    ) => calls.Add((call.Call, SeedEnd.Send(history, call.Call, node.Node!, call.Body)));
 
     private List<Operation> RecordAll(List<(Operation Call, Task<CommandOutcome> Answer)> calls)
     {

@@ -12,39 +12,50 @@ internal static class InputFiles
 
     /// <summary>Reads a run that was saved after a failure.</summary>
     public static RunCase Case(string path) => Read(path, text =>
-    {
-        RunCase run = RunCase.Parse(text);
-        // Even non-nullable members can be missing from a file.
-        if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule }) throw new FormatException("the plan, workload or schedule is missing");
-        Check(plan, schedule);
-        if (load.Shards != plan.Shards) throw new FormatException($"the workload has {load.Shards} shards but the plan has {plan.Shards}");
-        if (load is not { Clients: > 0 and < Workload.MaxClients, Queues: > 0, ThinkMs: > 0 }) throw new FormatException($"invalid workload: {load}");
-        return run;
-    });
+        {
+            RunCase run = RunCase.Parse(text);
+            // Even non-nullable members can be missing from a file.
+            if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule })
+                throw new FormatException("the plan, workload or schedule is missing");
+            Check(plan, schedule);
+            if (load.Shards != plan.Shards)
+                throw new FormatException($"the workload has {load.Shards} shards but the plan has {plan.Shards}");
+            if (load is not { Clients: > 0 and < Workload.MaxClients, Queues: > 0, ThinkMs: > 0 })
+                throw new FormatException($"invalid workload: {load}");
+            return run;
+        });
 
     /// <summary>Reads a fault schedule, one fault per line, and validates it against the plan.</summary>
     public static FaultSchedule Schedule(string path, SeedPlan plan) => Read(path, text =>
-    {
-        var schedule = FaultSchedule.Parse(text);
-        Check(plan, schedule);
-        return schedule;
-    });
+        {
+            var schedule = FaultSchedule.Parse(text);
+            Check(plan, schedule);
+            return schedule;
+        });
 
     /// <summary>Reads seeds, one per line; # starts a comment.</summary>
-    public static IReadOnlyList<ulong> Seeds(string path) => Read(path, text =>
-        text.Split('\n').Select(line => line.Split('#')[0].Trim()).Where(line => line.Length > 0).Select(Seed).ToList());
+    public static IReadOnlyList<ulong> Seeds(string path) =>
+        Read(path, text =>
+            text.Split('\n').Select(line => line.Split('#')[0].Trim()).Where(line => line.Length > 0).Select(Seed).ToList()
+        );
 
     private static ulong Seed(string text) =>
-        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong seed) ? seed : throw new FormatException($"'{text}' is not a seed");
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong seed)
+            ? seed
+            : throw new FormatException($"'{text}' is not a seed");
 
     private static void Check(SeedPlan plan, FaultSchedule schedule)
     {
-        if (plan.Nodes is < 1 or >= SimulatedNetwork.MaxNodes) throw new FormatException($"{plan.Nodes} nodes");
-        if (plan.Shards is < 1 or > MaxShards) throw new FormatException($"{plan.Shards} shards");
-        if (plan is { Weather: null } or { Weights: null } or { WrongClocks: null } || plan.DurationMs <= 0) throw new FormatException("the plan is incomplete");
+        if (plan.Nodes is < 1 or >= SimulatedNetwork.MaxNodes)
+            throw new FormatException($"{plan.Nodes} nodes");
+        if (plan.Shards is < 1 or > MaxShards)
+            throw new FormatException($"{plan.Shards} shards");
+        if (plan is { Weather: null } or { Weights: null } or { WrongClocks: null } || plan.DurationMs <= 0)
+            throw new FormatException("the plan is incomplete");
         foreach (FaultEvent fault in schedule.Events)
         {
-            if (!Exists(fault.Node, plan) || (fault.Other != default && !Exists(fault.Other, plan))) throw new FormatException($"no such node: '{fault}'");
+            if (!Exists(fault.Node, plan) || (fault.Other != default && !Exists(fault.Other, plan)))
+                throw new FormatException($"no such node: '{fault}'");
         }
     }
 
@@ -57,8 +68,18 @@ internal static class InputFiles
         {
             return parse(File.ReadAllText(path));
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or JsonException or FormatException
-            or ArgumentException or KeyNotFoundException or OverflowException or InvalidOperationException or NotSupportedException)
+        catch (Exception exception)
+            when (exception
+                    is IOException
+                        or UnauthorizedAccessException
+                        or JsonException
+                        or FormatException
+                        or ArgumentException
+                        or KeyNotFoundException
+                        or OverflowException
+                        or InvalidOperationException
+                        or NotSupportedException
+            )
         {
             throw new InputException($"'{path}' cannot be used: {exception.Message.Split('\n')[0]}", exception);
         }

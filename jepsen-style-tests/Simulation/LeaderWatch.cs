@@ -43,7 +43,8 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     /// </summary>
     public void Observe(SimulatedNode node, Node running, long nowMicroseconds)
     {
-        bool isActive = nowMicroseconds - node.PausedUntilMicroseconds > MaxStuckMs * 1000 && running.Parts.Replica.Stopping is null;
+        bool isActive =
+            nowMicroseconds - node.PausedUntilMicroseconds > MaxStuckMs * 1000 && running.Parts.Replica.Stopping is null;
         NodeShared shared = running.Parts.Shared;
         CapacityChecker.Requests(node.Id, shared.Replies.Count, CapacityFactor * shared.Options.MaxPendingRequests);
         CapacityChecker.Waiting(node.Id, "reads", shared.Reads.Count, shared.Options.MaxOpenReads);
@@ -52,8 +53,19 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
             RaftNode raft = replica.Raft;
             CapacityChecker.Waiting(node.Id, "lease requests", replica.Apply.Leases.Count, shared.Options.MaxLeaseWaiters);
             JobStore store = replica.Apply.Store;
-            CapacityChecker.State(node.Id, replica.Shard, replica.Apply.State.Pages.AllocatedPages, store.Settings.StateHighWaterPages, PageAllowance);
-            CapacityChecker.Keys(node.Id, replica.Shard, store.IdempotencyKeyCount, store.Settings.MaxIdempotencyKeys + KeyAllowance);
+            CapacityChecker.State(
+                node.Id,
+                replica.Shard,
+                replica.Apply.State.Pages.AllocatedPages,
+                store.Settings.StateHighWaterPages,
+                PageAllowance
+            );
+            CapacityChecker.Keys(
+                node.Id,
+                replica.Shard,
+                store.IdempotencyKeyCount,
+                store.Settings.MaxIdempotencyKeys + KeyAllowance
+            );
             if (!isActive || raft.Role != Role.Leader)
             {
                 _checker.ObserveInactive(replica.Shard, node.Id);
@@ -73,14 +85,21 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     {
         long log = _logs.Since(node, replica, nowMicroseconds) ?? long.MaxValue;
         long apply = node.Loops!.StalledSince(Loop.Apply) is { } stalledSince ? node.Clock.ToTrue(stalledSince) : long.MaxValue;
-        if (Math.Min(log, apply) == long.MaxValue) return;
+        if (Math.Min(log, apply) == long.MaxValue)
+            return;
         long since = Math.Max(Math.Min(log, apply), node.PausedUntilMicroseconds);
-        _checker.ObserveProgress(replica.Shard, node.Id, _rivals.Since(node, replica, since, nowMicroseconds) / 1000, nowMicroseconds / 1000);
+        _checker.ObserveProgress(
+            replica.Shard,
+            node.Id,
+            _rivals.Since(node, replica, since, nowMicroseconds) / 1000,
+            nowMicroseconds / 1000
+        );
     }
 
     /// <summary>Returns whether work is due and nothing in flight has to complete first.</summary>
     private static bool IsDue(ShardReplica replica) =>
-        replica.Raft is { LeaderReady: true, IsTransferring: false } && !replica.Clock.MayHaveSlept
+        replica.Raft is { LeaderReady: true, IsTransferring: false }
+        && !replica.Clock.MayHaveSlept
         && replica.Link.AppliedIndex == replica.Raft.LastIndex
         && replica.Link.NextDueMs <= replica.Clock.NowMs;
 }

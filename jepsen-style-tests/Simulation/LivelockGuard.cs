@@ -26,7 +26,11 @@ internal sealed class LivelockGuard(FakeClock clock)
             _done = 0;
         }
 
-        if (++_done <= MaxEvents) return;
-        Require.That(false, $"P11: {MaxEvents} events occurred within {WindowMicroseconds / 1000} ms of virtual time, the last in {source()}");
+        if (++_done <= MaxEvents)
+            return;
+        Require.That(
+            false,
+            $"P11: {MaxEvents} events occurred within {WindowMicroseconds / 1000} ms of virtual time, the last in {source()}"
+        );
     }
 }

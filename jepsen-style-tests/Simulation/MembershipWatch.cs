@@ -44,15 +44,23 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         while (from <= raft.LastIndex)
         {
             _tail.Clear();
-            if (log.Read(from, raft.LastIndex, 4 << 20, _tail) == 0) break;
+            if (log.Read(from, raft.LastIndex, 4 << 20, _tail) == 0)
+                break;
             foreach (LogEntry entry in _tail)
             {
-                if (entry.Membership is null) continue;
+                if (entry.Membership is null)
+                    continue;
                 bool isEarly = raft.Role == Role.Leader && entry.Term == raft.Term && newest > raft.CommitIndex;
-                Require.That(!isEarly, $"P10: node {id}: the membership at {entry.Index} follows the one at {newest}, which is not committed");
+                Require.That(
+                    !isEarly,
+                    $"P10: node {id}: the membership at {entry.Index} follows the one at {newest}, which is not committed"
+                );
                 newest = entry.Index;
                 bool beginsTerm = entry.Index.Value > 1 && log.TermAt(entry.Index.Previous) is { } before && before != entry.Term;
-                Require.That(!beginsTerm, $"P10: node {id}: the membership at {entry.Index} is the first entry of term {entry.Term}");
+                Require.That(
+                    !beginsTerm,
+                    $"P10: node {id}: the membership at {entry.Index} is the first entry of term {entry.Term}"
+                );
             }
 
             from = _tail[^1].Index.Next;
@@ -61,14 +69,23 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         LogIndex inEffect = raft.MembershipIndex;
         // A membership that comes from a checkpoint has the checkpoint's index.
         bool isCorrect = inEffect == newest || (inEffect > newest && inEffect <= LogIndex.Max(raft.CommitIndex, settled));
-        Require.That(isCorrect, $"P10: node {id}: the membership at {inEffect} is in effect, but the newest in its log up to {raft.LastIndex} is at {newest}");
+        Require.That(
+            isCorrect,
+            $"P10: node {id}: the membership at {inEffect} is in effect, "
+                + $"but the newest in its log up to {raft.LastIndex} is at {newest}"
+        );
     }
 
     /// <summary>Checks that a truncated membership is no longer in effect, even if the log has grown past it since.</summary>
     private static void CheckRecord(NodeId id, RaftNode raft, CommittedLog committed)
     {
-        if (raft.MembershipIndex > raft.CommitIndex || committed.MembershipAt(raft.MembershipIndex) is not { } record) return;
-        Require.That(record.Equals(raft.Membership), $"P10: node {id}: the membership in effect at {raft.MembershipIndex} is {raft.Membership}, but the committed one is {record}");
+        if (raft.MembershipIndex > raft.CommitIndex || committed.MembershipAt(raft.MembershipIndex) is not { } record)
+            return;
+        Require.That(
+            record.Equals(raft.Membership),
+            $"P10: node {id}: the membership in effect at {raft.MembershipIndex} is {raft.Membership}, "
+                + $"but the committed one is {record}"
+        );
     }
 
     /// <summary>Entries up to <see cref="Settled"/> are not checked again.</summary>

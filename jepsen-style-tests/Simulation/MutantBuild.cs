@@ -20,7 +20,8 @@ internal static class MutantBuild
         foreach (string mutant in mutants)
         {
             // Compare names, because enum parsing would also accept numbers.
-            if (!known.Contains(mutant, StringComparer.Ordinal)) throw new InputException($"'{mutant}' is not a mutant; the mutants are: {string.Join(' ', known)}");
+            if (!known.Contains(mutant, StringComparer.Ordinal))
+                throw new InputException($"'{mutant}' is not a mutant; the mutants are: {string.Join(' ', known)}");
         }
     }
 
@@ -49,7 +50,8 @@ internal static class MutantBuild
     /// <summary>Throws <see cref="InputException"/> for any name, because this build has no mutants.</summary>
     public static void Check(string? mutant)
     {
-        if (mutant is not null) throw new InputException("--mutant requires the build that jepsen-style-tests/mutants/run.sh creates in out/mutants");
+        if (mutant is not null)
+            throw new InputException("--mutant requires the build that jepsen-style-tests/mutants/run.sh creates in out/mutants");
     }
 
     public static void Activate(string? mutant) => Check(mutant);
@@ -59,7 +61,8 @@ internal static class MutantBuild
     {
         for (DirectoryInfo? at = new(AppContext.BaseDirectory); at is not null; at = at.Parent)
         {
-            if (at.EnumerateFiles("RaftQueue.Simulation.csproj").Any()) return at.FullName;
+            if (at.EnumerateFiles("RaftQueue.Simulation.csproj").Any())
+                return at.FullName;
         }
 
         throw new InputException("the mutant build requires the simulation's source code");

@@ -43,6 +43,7 @@ internal sealed record NetworkConditions
     public long MaxDelayMs() => (ReplayPercent > 0 ? MaxReplayMs : 0) + (LatePerMille > 0 ? LateMs : 0);
 
     public override string ToString() =>
-        $"loss {LossPercent} %, duplicated {ReplayPercent} %, reordered {OvertakenPercent} %, delayed {LatePerMille} per mille by {LateMs} ms, "
+        $"loss {LossPercent} %, duplicated {ReplayPercent} %, reordered {OvertakenPercent} %, "
+        + $"delayed {LatePerMille} per mille by {LateMs} ms, "
         + $"split {SplitPercent} %, {BytesPerMs} bytes/ms, transfers {TransferBytesPerMs} bytes/ms";
 }

@@ -26,6 +26,9 @@ internal sealed class NetworkEffectTally
         }
     }
 
-    public override string ToString() => string.Join(", ", Kinds.Select(kind => string.Create(
-        CultureInfo.InvariantCulture, $"{kind} {this[kind]} in {RunsWith(kind)} runs")));
+    public override string ToString() =>
+        string.Join(
+            ", ",
+            Kinds.Select(kind => string.Create(CultureInfo.InvariantCulture, $"{kind} {this[kind]} in {RunsWith(kind)} runs"))
+        );
 }

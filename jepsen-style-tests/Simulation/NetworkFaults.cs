@@ -22,7 +22,10 @@ internal sealed class NetworkFaults(FaultContext context)
             : null;
         switch (fault.Kind)
         {
-            case FaultKind.CutPair or FaultKind.CutOneWay or FaultKind.Disconnect or FaultKind.Clog when other is null || other == node:
+            case FaultKind.CutPair
+            or FaultKind.CutOneWay
+            or FaultKind.Disconnect
+            or FaultKind.Clog when other is null || other == node:
                 return "no two nodes";
             case FaultKind.Disconnect:
                 context.Report($"connection {node.Id}-{other!.Id} breaks");
@@ -48,17 +51,20 @@ internal sealed class NetworkFaults(FaultContext context)
         {
             foreach (SimulatedNode to in context.Cluster.Nodes)
             {
-                bool cut = from != to && fault.Kind switch
-                {
-                    FaultKind.Isolate => from == node || to == node,
-                    FaultKind.Deafen => to == node,
-                    FaultKind.Mute => from == node,
-                    FaultKind.CutPair => (from == node && to == other) || (from == other && to == node),
-                    FaultKind.CutOneWay => from == node && to == other,
-                    FaultKind.Partition => (fault.Amount >> (((from.Id.Value - 1) * Width) + to.Id.Value - 1) & 1) == 1,
-                    _ => throw new InvalidOperationException($"{fault.Kind} is not a network fault"),
-                };
-                if (cut) links.Add((from.Id, to.Id));
+                bool cut =
+                    from != to
+                    && fault.Kind switch
+                    {
+                        FaultKind.Isolate => from == node || to == node,
+                        FaultKind.Deafen => to == node,
+                        FaultKind.Mute => from == node,
+                        FaultKind.CutPair => (from == node && to == other) || (from == other && to == node),
+                        FaultKind.CutOneWay => from == node && to == other,
+                        FaultKind.Partition => (fault.Amount >> (((from.Id.Value - 1) * Width) + to.Id.Value - 1) & 1) == 1,
+                        _ => throw new InvalidOperationException($"{fault.Kind} is not a network fault"),
+                    };
+                if (cut)
+                    links.Add((from.Id, to.Id));
             }
         }
 
@@ -73,13 +79,15 @@ internal sealed class NetworkFaults(FaultContext context)
         foreach ((NodeId from, NodeId to) in links)
         {
             Network.Cut(from, to);
-            if (breaks) Network.Disconnect(from, to);
+            if (breaks)
+                Network.Disconnect(from, to);
         }
 
         context.Later(fault.DurationMs, () =>
         {
             context.Report($"cut ends: {description}");
-            foreach ((NodeId from, NodeId to) in links) Network.Uncut(from, to);
+            foreach ((NodeId from, NodeId to) in links)
+                Network.Uncut(from, to);
         });
         return null;
     }
@@ -94,7 +102,8 @@ internal sealed class NetworkFaults(FaultContext context)
 
         void Set(MessageKind? lost)
         {
-            foreach (SimulatedNode each in context.Cluster.Nodes) Network.Path(node.Id, each.Id).LosesKind = lost;
+            foreach (SimulatedNode each in context.Cluster.Nodes)
+                Network.Path(node.Id, each.Id).LosesKind = lost;
         }
     }
 
@@ -111,8 +120,10 @@ internal sealed class NetworkFaults(FaultContext context)
             foreach (SimulatedNode each in context.Cluster.Nodes)
             {
                 NetworkPath path = Network.Path(node.Id, each.Id);
-                if (corrupts) path.CorruptsTransfers = on;
-                else path.BreaksTransfers = on;
+                if (corrupts)
+                    path.CorruptsTransfers = on;
+                else
+                    path.BreaksTransfers = on;
             }
         }
     }

@@ -16,7 +16,8 @@ internal static class OneSeed
         SeedOutcome outcome = SeedOutcome.Of(run.Seed, () =>
         {
             SeedRun prepared = run.Prepare();
-            if (verbose) prepared.Watch = Console.WriteLine;
+            if (verbose)
+                prepared.Watch = Console.WriteLine;
             return prepared;
         });
         Console.WriteLine(outcome.Failure ?? $"seed {run.Seed} passed");

@@ -25,16 +25,19 @@ internal sealed class PageWatch(RaftChecker raft)
     /// <summary>Called when the node's state of a shard reaches a new index.</summary>
     public void Applied(NodeId node, ShardReplica replica, LogIndex index)
     {
-        if (SplitMix64.Mix((ulong)index.Value) % SampleOneIn == 0) Compare(node, replica.Apply, index);
+        if (SplitMix64.Mix((ulong)index.Value) % SampleOneIn == 0)
+            Compare(node, replica.Apply, index);
     }
 
     /// <summary>Compares a node's newest checkpoint, unless it was compared before.</summary>
     public void CheckCheckpoint(NodeId node, Node running, ShardId shard)
     {
         CheckpointFile file = running.Parts.Files[shard];
-        if (file.Newest is not { } newest || _seen.GetValueOrDefault(file) == newest.Index) return;
+        if (file.Newest is not { } newest || _seen.GetValueOrDefault(file) == newest.Index)
+            return;
         _seen[file] = newest.Index;
-        if (!_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes)) _checkpoints.Add(shard, indexes = []);
+        if (!_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes))
+            _checkpoints.Add(shard, indexes = []);
         indexes.Add(newest.Index.Value);
         Record(shard, node, newest.Index, file.RootHash, checkpoints: 1);
     }
@@ -55,7 +58,8 @@ internal sealed class PageWatch(RaftChecker raft)
     public IReadOnlySet<long> Audits(ShardId shard, LogIndex end)
     {
         HashSet<long> audits = [end.Value];
-        if (_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes)) audits.UnionWith(indexes.Reverse().Take(MaxAudits));
+        if (_checkpoints.TryGetValue(shard, out SortedSet<long>? indexes))
+            audits.UnionWith(indexes.Reverse().Take(MaxAudits));
         return audits;
     }
 
@@ -63,18 +67,23 @@ internal sealed class PageWatch(RaftChecker raft)
     public void CompareReplay(ShardGroundTruth replayed)
     {
         long before = Compared.Times;
-        foreach ((long index, ulong hash) in replayed.RootHashes) Record(replayed.Shard, NodeId.None, new LogIndex(index), hash);
+        foreach ((long index, ulong hash) in replayed.RootHashes)
+            Record(replayed.Shard, NodeId.None, new LogIndex(index), hash);
         Require.That(
-            Compared.Times > before && Compared.HighestIndex >= replayed.LastIndex.Value, $"P10: the pages of shard {replayed.Shard} must have been compared at its last index {replayed.LastIndex}");
+            Compared.Times > before && Compared.HighestIndex >= replayed.LastIndex.Value,
+            $"P10: the pages of shard {replayed.Shard} must have been compared at its last index {replayed.LastIndex}"
+        );
     }
 
     private void Compare(NodeId node, ShardApply apply, LogIndex index)
     {
-        if (apply.Store.AppliedIndex == index) Record(apply.Shard, node, index, apply.State.Pages.ComputeRootHashInPlace());
+        if (apply.Store.AppliedIndex == index)
+            Record(apply.Shard, node, index, apply.State.Pages.ComputeRootHashInPlace());
     }
 
     private void Record(ShardId shard, NodeId node, LogIndex index, ulong hash, int checkpoints = 0)
     {
-        if (raft.OnPagesHash(shard, node, index.Value, hash)) Compared += new PagesCompared(1, checkpoints, index.Value);
+        if (raft.OnPagesHash(shard, node, index.Value, hash))
+            Compared += new PagesCompared(1, checkpoints, index.Value);
     }
 }

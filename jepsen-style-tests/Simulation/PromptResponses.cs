@@ -46,19 +46,29 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
         AwaitPromptly(enqueuing, "a new job");
         Record(enqueue, enqueuing);
         // Abandoned requests may still occupy a node with low limits, and a full state accepts no jobs.
-        if (waits && enqueue.IsOk) AwaitPromptly(leasing, "a waiting lease request");
-        else cluster.RunUntil(() => leasing.IsCompleted, "a lease request completes", 2 * WaitMs);
+        if (waits && enqueue.IsOk)
+            AwaitPromptly(leasing, "a waiting lease request");
+        else
+            cluster.RunUntil(() => leasing.IsCompleted, "a lease request completes", 2 * WaitMs);
         Record(lease, leasing);
-        if (lease.Grants.Count == 0) return $"skipped: {lease.Refusal ?? enqueue.Refusal ?? "nothing was leased"}";
+        if (lease.Grants.Count == 0)
+            return $"skipped: {lease.Refusal ?? enqueue.Refusal ?? "nothing was leased"}";
 
-        Task<ReadOutcome> reading = node.Node!.ReadJobAsync(lease.Grants[0].Job, withPayload: false, WaitMs, ReadConsistency.Linearizable).AsTask();
+        Task<ReadOutcome> reading = node.Node!.ReadJobAsync(
+                lease.Grants[0].Job,
+                withPayload: false,
+                WaitMs,
+                ReadConsistency.Linearizable
+            )
+            .AsTask();
         cluster.RunFor(ArrivedMs);
         (Operation ack, body) = end.Ack(other, queue, lease.Grants[0]);
         Task<CommandOutcome> acking = SeedEnd.Send(history, ack, other.Node!, body);
         bool breaks = BreakInFlight(ack, other);
         AwaitPromptly(acking, breaks ? "a call whose connection breaks" : "an ack");
         Record(ack, acking);
-        if (ack.TokenAccepted) AwaitPromptly(reading, "a waiting read");
+        if (ack.TokenAccepted)
+            AwaitPromptly(reading, "a waiting read");
         return "completed promptly";
     }
 
@@ -67,9 +77,14 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
     /// </summary>
     private bool BreakInFlight(Operation call, SimulatedNode node)
     {
-        if (call.Request is not { } sent || !node.Node!.Parts.Shared.Replies.TryGet(call.Shard, sent.Number, out PendingRequest? request)) return false;
+        if (
+            call.Request is not { } sent
+            || !node.Node!.Parts.Shared.Replies.TryGet(call.Shard, sent.Number, out PendingRequest? request)
+        )
+            return false;
         cluster.RunUntil(() => request!.Copies > 0, "a call is sent", SoonMs);
-        if (request!.SentTo == node.Id) return false;
+        if (request!.SentTo == node.Id)
+            return false;
         history.Fault($"connection {node.Id}-{request.SentTo} breaks");
         cluster.Network.Disconnect(node.Id, request.SentTo);
         return true;

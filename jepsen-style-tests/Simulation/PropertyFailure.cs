@@ -11,7 +11,8 @@ internal sealed record PropertyFailure(RunCase First, RunCase Smallest, RunVerdi
     /// number.
     /// </summary>
     public string Describe(ulong replay, string path) =>
-        $"FAILED  FsCheck {replay}, {First.Schedule.Events.Count} faults shrunk to {Smallest.Schedule.Events.Count}: {Verdict.Headline}\n"
+        $"FAILED  FsCheck {replay}, {First.Schedule.Events.Count} faults shrunk to {Smallest.Schedule.Events.Count}: "
+        + $"{Verdict.Headline}\n"
         + $"original run: dotnet run -c Release --project jepsen-style-tests/Simulation -- --property 1 --replay {replay}\n"
         + CaseCommands.Details(Smallest, Verdict, path);
 }

@@ -16,7 +16,8 @@ internal readonly record struct RandomStreams(ulong Seed)
     public ulong SeedOf(string name, long first = 0, long second = 0)
     {
         ulong hash = FnvOffset;
-        foreach (char character in name) hash = (hash ^ character) * FnvPrime;
+        foreach (char character in name)
+            hash = (hash ^ character) * FnvPrime;
         hash = SplitMix64.Mix(hash + Seed);
         hash = SplitMix64.Mix(hash + (ulong)first);
         return SplitMix64.Mix(hash ^ (ulong)second);

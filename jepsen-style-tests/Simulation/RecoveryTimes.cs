@@ -26,7 +26,9 @@ internal sealed class RecoveryTimes
     public static string Percentiles(IEnumerable<long> values)
     {
         List<long> sorted = [.. values.Order()];
-        return sorted.Count == 0 ? "none" : $"p50 {At(sorted, 50)} ms, p99 {At(sorted, 99)} ms, max {sorted[^1]} ms of {sorted.Count}";
+        return sorted.Count == 0
+            ? "none"
+            : $"p50 {At(sorted, 50)} ms, p99 {At(sorted, 99)} ms, max {sorted[^1]} ms of {sorted.Count}";
     }
 
     public void Add(RecoveryTimes other)
@@ -34,11 +36,13 @@ internal sealed class RecoveryTimes
         MajorityMs.AddRange(other.MajorityMs);
         FirstResponseMs.AddRange(other.FirstResponseMs);
         FullRecoveryMs.AddRange(other.FullRecoveryMs);
-        foreach ((string requirement, List<long> ms) in other.RequirementsMs) Of(requirement).AddRange(ms);
+        foreach ((string requirement, List<long> ms) in other.RequirementsMs)
+            Of(requirement).AddRange(ms);
     }
 
     public override string ToString() =>
-        $"majority only {Percentiles(MajorityMs)}; all healed, first job {Percentiles(FirstResponseMs)}; all healed, voters and ready {Percentiles(FullRecoveryMs)}\n"
+        $"majority only {Percentiles(MajorityMs)}; all healed, first job {Percentiles(FirstResponseMs)}; all healed, "
+        + $"voters and ready {Percentiles(FullRecoveryMs)}\n"
         + $"time-bounded requirements: {string.Join("; ", RequirementsMs.Select(pair => $"{pair.Key} {Highest(pair.Value)}"))}";
 
     private static string Highest(List<long> values)
@@ -49,7 +53,8 @@ internal sealed class RecoveryTimes
 
     private List<long> Of(string requirement)
     {
-        if (!RequirementsMs.TryGetValue(requirement, out List<long>? ms)) RequirementsMs.Add(requirement, ms = []);
+        if (!RequirementsMs.TryGetValue(requirement, out List<long>? ms))
+            RequirementsMs.Add(requirement, ms = []);
         return ms;
     }
 

@@ -24,7 +24,8 @@ internal sealed class ReplicaView
         _stored = stored;
         _known = known;
         LastIndex = stored.LastIndex;
-        for (LogIndex at = stored.FirstIndex; at <= LastIndex; at = at.Next) _terms[at.Value] = stored.TermAt(at) ?? Term.Zero;
+        for (LogIndex at = stored.FirstIndex; at <= LastIndex; at = at.Next)
+            _terms[at.Value] = stored.TermAt(at) ?? Term.Zero;
         LastTerm = _terms.GetValueOrDefault(LastIndex.Value);
     }
 
@@ -60,16 +61,22 @@ internal sealed class ReplicaView
     /// </summary>
     public void Update(LogIndex last, Term lastTerm, Action<LogEntry, LogEntry?> changed)
     {
-        for (long at = last.Value + 1; at <= LastIndex.Value; at++) _terms.Remove(at);
+        for (long at = last.Value + 1; at <= LastIndex.Value; at++)
+            _terms.Remove(at);
 
         // Equal index and term imply the same entry; the caller checks that this holds.
         long from = last.Value;
-        while (from >= _stored.FirstIndex.Value && !(_terms.TryGetValue(from, out Term term) && term == _stored.TermAt(new LogIndex(from)))) from--;
+        while (
+            from >= _stored.FirstIndex.Value
+            && !(_terms.TryGetValue(from, out Term term) && term == _stored.TermAt(new LogIndex(from)))
+        )
+            from--;
         from = Math.Max(from + 1, _stored.FirstIndex.Value);
         while (from <= last.Value)
         {
             _read.Clear();
-            if (_stored.Read(new LogIndex(from), last, ReadBytes, _read) == 0) break;
+            if (_stored.Read(new LogIndex(from), last, ReadBytes, _read) == 0)
+                break;
             foreach (LogEntry entry in _read)
             {
                 _terms[entry.Index.Value] = entry.Term;

@@ -39,7 +39,8 @@ internal sealed class Rivals(SimulatedCluster cluster)
         long? silent = null;
         foreach (SimulatedNode other in cluster.Nodes)
         {
-            if (other == leader || replica.Raft.Membership?.IsVoter(other.Id) != true) continue;
+            if (other == leader || replica.Raft.Membership?.IsVoter(other.Id) != true)
+                continue;
             if (!IsReachable(leader, other))
             {
                 long lost = Math.Max(stalledSince, _reachedAt.GetValueOrDefault((leader.Id, other.Id)) + NoticedMicroseconds);
@@ -52,8 +53,10 @@ internal sealed class Rivals(SimulatedCluster cluster)
         }
 
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
-        if (!someAble) _noneUntil[key] = now;
-        if (!MayStoreVotes(leader, replica)) _tooFewUntil[key] = now;
+        if (!someAble)
+            _noneUntil[key] = now;
+        if (!MayStoreVotes(leader, replica))
+            _tooFewUntil[key] = now;
         long? able = someAble ? Math.Max(stalledSince, _noneUntil.GetValueOrDefault(key)) + NetworkAllowanceMicroseconds : null;
         long? soonest = Earlier(able, silent + SilenceMicroseconds);
         return soonest is { } since ? Math.Max(since, _tooFewUntil.GetValueOrDefault(key) + NetworkAllowanceMicroseconds) : null;
@@ -65,8 +68,10 @@ internal sealed class Rivals(SimulatedCluster cluster)
     private static long? Earlier(long? one, long? other) => one is null || other < one ? other : one;
 
     private bool IsReachable(SimulatedNode leader, SimulatedNode other) =>
-        other is { IsRunning: true, IsPaused: false } && cluster.Network.IsConnected(leader.Id, other.Id)
-        && !cluster.Network.IsCut(leader.Id, other.Id) && !cluster.Network.IsCut(other.Id, leader.Id);
+        other is { IsRunning: true, IsPaused: false }
+        && cluster.Network.IsConnected(leader.Id, other.Id)
+        && !cluster.Network.IsCut(leader.Id, other.Id)
+        && !cluster.Network.IsCut(other.Id, leader.Id);
 
     /// <summary>
     /// Returns whether enough disks might work for an election, counting the leader's, those of reachable nodes that work, and
@@ -80,7 +85,9 @@ internal sealed class Rivals(SimulatedCluster cluster)
 
     private bool MayStoreVotes(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
-        int storing = voters.Count(voter => cluster[voter.Id.Value] is var node && ((node != leader && !IsReachable(leader, node)) || CanStore(node)));
+        int storing = voters.Count(voter =>
+            cluster[voter.Id.Value] is var node && ((node != leader && !IsReachable(leader, node)) || CanStore(node))
+        );
         return storing > voters.Count / 2;
     }
 
@@ -90,12 +97,20 @@ internal sealed class Rivals(SimulatedCluster cluster)
     private bool CanLead(SimulatedNode leader, ShardReplica replica, SimulatedNode other, long now)
     {
         ShardReplica rival = other.Node!.Parts.Replica.Shard(replica.Shard);
-        ref (LogIndex Durable, long At) stored = ref CollectionsMarshal.GetValueRefOrAddDefault(_stored, (other.Id, replica.Shard), out _);
-        if (stored.Durable != rival.Raft.DurableIndex) stored = (rival.Raft.DurableIndex, now);
+        ref (LogIndex Durable, long At) stored = ref CollectionsMarshal.GetValueRefOrAddDefault(
+            _stored,
+            (other.Id, replica.Shard),
+            out _
+        );
+        if (stored.Durable != rival.Raft.DurableIndex)
+            stored = (rival.Raft.DurableIndex, now);
         bool runs = other.Loops!.StalledSince(Loop.Apply) is null && CanStore(other);
         bool isOpen = IsOpen(leader.Id, other.Id, now) && IsOpen(other.Id, leader.Id, now);
         bool isNamed = replica.Raft.Membership!.Contains(other.Id, other.Node.Parts.Shared.Incarnation);
-        return runs && isOpen && isNamed && stored.Durable >= replica.Raft.CommitIndex
+        return runs
+            && isOpen
+            && isNamed
+            && stored.Durable >= replica.Raft.CommitIndex
             && (stored.Durable >= replica.Raft.LastIndex || now - stored.At <= StoredMicroseconds);
     }
 

@@ -36,7 +36,8 @@ internal sealed record RunCase(ulong Seed, SeedPlan Plan, Workload Workload, Fau
 
     /// <summary>Returns a short description for failure messages.</summary>
     public override string ToString() =>
-        $"seed {Seed}, {Plan.Nodes} nodes, {Plan.Shards} shards, {Plan.DurationMs} ms, {Workload}, {Schedule.Events.Count} faults\n{Schedule}";
+        $"seed {Seed}, {Plan.Nodes} nodes, {Plan.Shards} shards, {Plan.DurationMs} ms, {Workload}, "
+        + $"{Schedule.Events.Count} faults\n{Schedule}";
 
     private sealed class ScheduleLines : JsonConverter<FaultSchedule>
     {

@@ -76,7 +76,7 @@ internal static class RunGenerator
         from bytes in Limit(2_000, 500_000, (int)plan.MaxPendingBytes)
         from waiters in Limit(1, 3, plan.MaxLeaseWaiters)
         from reads in Limit(1, 2, plan.MaxOpenReads)
-            // A 1 MiB append plus its last entry must fit.
+        // A 1 MiB append plus its last entry must fit.
         from queued in Limit(5 * MiB / 2, 10 * MiB, (int)plan.MaxQueuedBytes)
         select plan with
         {
@@ -111,26 +111,31 @@ internal static class RunGenerator
     /// <summary>
     /// Generates a burst in one of six eligible runs, timed so that all its effects occur while faults are active.
     /// </summary>
-    private static Gen<Burst?> Bursts(long durationMs) => Gen.Frequency(
-        (5, Gen.Constant<Burst?>(null)),
-        (1,
-            from atMs in Gen.Choose(1_000, (int)durationMs - 5_000)
-            from jobs in Gen.Choose(400, 1_900)
-            from dueMs in Gen.Choose(500, 1_600)
-            from lifeMs in Gen.Choose(300, 1_300)
-            from keepMs in Gen.Choose(200, 1_200)
-            select (Burst?)new Burst(atMs, jobs, dueMs, lifeMs, keepMs)));
+    private static Gen<Burst?> Bursts(long durationMs) =>
+        Gen.Frequency(
+            (5, Gen.Constant<Burst?>(null)),
+            (
+                1,
+                from atMs in Gen.Choose(1_000, (int)durationMs - 5_000)
+                from jobs in Gen.Choose(400, 1_900)
+                from dueMs in Gen.Choose(500, 1_600)
+                from lifeMs in Gen.Choose(300, 1_300)
+                from keepMs in Gen.Choose(200, 1_200)
+                select (Burst?)new Burst(atMs, jobs, dueMs, lifeMs, keepMs)
+            )
+        );
 
     private static Gen<ReplicatedSettings> Settings()
     {
         var usual = new ReplicatedSettings();
-        return
-            from keys in Limit(2, 42, usual.MaxIdempotencyKeys)
+        return from keys in Limit(2, 42, usual.MaxIdempotencyKeys)
             from queues in Limit(1, 4, usual.MaxQueues)
             from pages in Limit(30, 330, 0)
             from kept in Limit(5, 105, usual.DefaultKeepFinished)
-                // Finished jobs must expire, or a full state would stay full.
-            from keepMs in pages > 0 ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms) : Limit(2_000, 22_000, usual.DefaultKeepMs)
+            // Finished jobs must expire, or a full state would stay full.
+            from keepMs in pages > 0
+                ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms)
+                : Limit(2_000, 22_000, usual.DefaultKeepMs)
             from windowMs in Limit(5_000, 25_000, usual.IdempotencyWindowMs)
             from leaseMs in Gen.Choose(500, 5_500)
             from attempts in Gen.Choose(1, 25)
@@ -155,10 +160,12 @@ internal static class RunGenerator
 
     private static Gen<int> SometimesUpTo(int max) => Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, max)));
 
-    private static Gen<int> Percent(int max) => Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, max)));
+    private static Gen<int> Percent(int max) =>
+        Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, max)));
 
     /// <summary>Generates a low limit in one run of six.</summary>
-    private static Gen<int> Limit(int min, int max, int usual) => Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(min, max)));
+    private static Gen<int> Limit(int min, int max, int usual) =>
+        Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(min, max)));
 
     private static Gen<long> Limit(int min, int max, long usual) =>
         Gen.Frequency((2, Gen.Constant(usual)), (1, Gen.Choose(min, max).Select(value => (long)value)));

@@ -38,10 +38,12 @@ internal static class RunProperty
         int runs = 0;
         bool Holds(RunCase run)
         {
-            if (runs == maxRuns) return true;
+            if (runs == maxRuns)
+                return true;
             runs++;
             RunVerdict verdict = check(run);
-            if (!verdict.Failed || (found is not null && verdict.Property != found.Verdict.Property)) return true;
+            if (!verdict.Failed || (found is not null && verdict.Property != found.Verdict.Property))
+                return true;
             found = new PropertyFailure(found?.First ?? run, run, verdict);
             return false;
         }
@@ -49,7 +51,12 @@ internal static class RunProperty
         // Vary the number of faults, as FsCheck would over a check with many runs.
         int size = 1 + (int)(replay % MaxSize);
         // FsCheck requires the second number to be odd.
-        Config config = Config.Quick.WithMaxTest(1).WithStartSize(size).WithEndSize(size).WithRunner(Silent.Instance).WithReplay(replay, (2 * replay) + 1);
+        Config config = Config
+            .Quick.WithMaxTest(1)
+            .WithStartSize(size)
+            .WithEndSize(size)
+            .WithRunner(Silent.Instance)
+            .WithReplay(replay, (2 * replay) + 1);
         Prop.ForAll(Runs, Holds).Check(config);
         return found;
     }
@@ -75,7 +82,8 @@ internal static class RunProperty
             outcome ??= SeedOutcome.Of(run.Seed, prepared) with { IsProperty = true };
             return verdict;
         });
-        if (failure is null) return outcome!;
+        if (failure is null)
+            return outcome!;
         File.WriteAllText(path, failure.Smallest.ToText());
         return outcome! with { Failure = failure.Describe(replay, path) };
     }
@@ -90,12 +98,22 @@ internal static class RunProperty
             // Intentionally silent.
         }
 
-        public void OnArguments(int ntest, Microsoft.FSharp.Collections.FSharpList<object> args, Microsoft.FSharp.Core.FSharpFunc<int, Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string>> every)
+        public void OnArguments(
+            int ntest,
+            Microsoft.FSharp.Collections.FSharpList<object> args,
+            Microsoft.FSharp.Core.FSharpFunc<
+                int,
+                Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string>
+            > every
+        )
         {
             // Intentionally silent.
         }
 
-        public void OnShrink(Microsoft.FSharp.Collections.FSharpList<object> args, Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string> everyShrink)
+        public void OnShrink(
+            Microsoft.FSharp.Collections.FSharpList<object> args,
+            Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string> everyShrink
+        )
         {
             // Intentionally silent.
         }

@@ -87,15 +87,18 @@ internal sealed class RunTally
 
     public void Record(StartChecker starts, CorruptDiskScan damaged, DiskFaults disks)
     {
-        foreach ((string way, int times) in disks.HardStates) Count(HardStates, way, times);
+        foreach ((string way, int times) in disks.HardStates)
+            Count(HardStates, way, times);
         StartsChecked = starts.Checked;
         StartsCorrupted = starts.Corrupted;
         StartsUnchecked = starts.Unchecked;
-        foreach ((string why, int times) in starts.Failed) Count(StartsThatFailed, why, times);
+        foreach ((string why, int times) in starts.Failed)
+            Count(StartsThatFailed, why, times);
         CorruptedNodesRecovered = damaged.Count;
     }
 
-    public static void Count(SortedDictionary<string, int> counts, string what, int times = 1) => counts[what] = counts.GetValueOrDefault(what) + times;
+    public static void Count(SortedDictionary<string, int> counts, string what, int times = 1) =>
+        counts[what] = counts.GetValueOrDefault(what) + times;
 
     public void Add(RunTally run)
     {
@@ -103,43 +106,56 @@ internal sealed class RunTally
         StartsUnchecked += run.StartsUnchecked;
         StartsCorrupted += run.StartsCorrupted;
         CorruptedNodesRecovered += run.CorruptedNodesRecovered;
-        foreach ((string why, int times) in run.StartsThatFailed) Count(StartsThatFailed, why, times);
-        foreach ((string way, int times) in run.HardStates) Count(HardStates, way, times);
+        foreach ((string why, int times) in run.StartsThatFailed)
+            Count(StartsThatFailed, why, times);
+        foreach ((string way, int times) in run.HardStates)
+            Count(HardStates, way, times);
         Weather.Add(run.Weather);
         RunsFromMemory += run.RunsFromMemory;
         TailsLost += run.TailsLost;
         LivesEnded += run.LivesEnded;
         LivesUnseen += run.LivesUnseen;
         MajorityWanted += run.MajorityWanted;
-        foreach ((string what, int times) in run.Majority) Count(Majority, what, times);
+        foreach ((string what, int times) in run.Majority)
+            Count(Majority, what, times);
         CallsDuringMajority += run.CallsDuringMajority;
-        foreach ((string what, int times) in run.Queues) Count(Queues, what, times);
+        foreach ((string what, int times) in run.Queues)
+            Count(Queues, what, times);
         StatesCorrupted += run.StatesCorrupted;
         NodesOutvoted += run.NodesOutvoted;
         NodesReplayed += run.NodesReplayed;
-        foreach ((string what, int times) in run.Healed) Count(Healed, what, times);
-        foreach ((string what, int times) in run.Accepted) Count(Accepted, what, times);
+        foreach ((string what, int times) in run.Healed)
+            Count(Healed, what, times);
+        foreach ((string what, int times) in run.Accepted)
+            Count(Accepted, what, times);
         Steered.Add(run.Steered);
         Runs += run.Runs;
         Evictions += run.Evictions;
         RunsThatEvict += run.Evictions > 0 ? 1 : 0;
     }
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"messages affected by network conditions: {Weather}, of {Runs}\n"
-        + $"accepted: {Join(Accepted)}\n"
-        + $"jobs affected by retries and bulk changes: {Steered}\n"
-        + $"node processes: {LivesEnded} ended, {LivesUnseen} with an unobserved last step\n"
-        + $"restarts after faults: {StartsChecked} checked, {StartsCorrupted} of them on a corrupted disk; {StartsUnchecked} unchecked (log corrupted in two places); failed: {Join(StartsThatFailed)}\n"
-        + $"corrupted hard state copies: {Join(HardStates)}\n"
-        + $"still corrupted when faults ended: {CorruptedNodesRecovered} nodes\n"
-        + $"quorum-memory: {RunsFromMemory} runs, with {TailsLost} power losses on nodes with unsynced entries\n"
-        + $"evicted pages: {Evictions}, in {RunsThatEvict} of {Runs} runs\n"
-        + $"states with a flipped bit: {StatesCorrupted}; {NodesOutvoted} nodes were outvoted, {NodesReplayed} replayed the log because no majority could decide\n"
-        + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; concurrent client calls: {CallsDuringMajority}\n"
-        + $"after everything had healed: {Join(Healed)}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"messages affected by network conditions: {Weather}, of {Runs}\n"
+                + $"accepted: {Join(Accepted)}\n"
+                + $"jobs affected by retries and bulk changes: {Steered}\n"
+                + $"node processes: {LivesEnded} ended, {LivesUnseen} with an unobserved last step\n"
+                + $"restarts after faults: {StartsChecked} checked, {StartsCorrupted} of them on a corrupted disk; "
+                + $"{StartsUnchecked} unchecked (log corrupted in two places); failed: {Join(StartsThatFailed)}\n"
+                + $"corrupted hard state copies: {Join(HardStates)}\n"
+                + $"still corrupted when faults ended: {CorruptedNodesRecovered} nodes\n"
+                + $"quorum-memory: {RunsFromMemory} runs, with {TailsLost} power losses on nodes with unsynced entries\n"
+                + $"evicted pages: {Evictions}, in {RunsThatEvict} of {Runs} runs\n"
+                + $"states with a flipped bit: {StatesCorrupted}; {NodesOutvoted} nodes were outvoted, "
+                + $"{NodesReplayed} replayed the log because no majority could decide\n"
+                + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; "
+                + $"concurrent client calls: {CallsDuringMajority}\n"
+                + $"after everything had healed: {Join(Healed)}"
+        );
 
     private static string Join(SortedDictionary<string, int> counts) =>
-        counts.Count == 0 ? "none" : string.Join(", ", counts.Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key} {pair.Value}")));
+        counts.Count == 0
+            ? "none"
+            : string.Join(", ", counts.Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key} {pair.Value}")));
 }

@@ -39,24 +39,27 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
     }
 
     /// <summary>Returns the verdict of a run that has ended.</summary>
-    public static RunVerdict After(SeedRun run) => new(run.Findings.All, run.Findings.Report)
-    {
-        Calls = run.Findings.All.Count == 0 ? "" : new CallReport(run.History.Operations, run.Findings.All).ToString(),
-    };
+    public static RunVerdict After(SeedRun run) =>
+        new(run.Findings.All, run.Findings.Report)
+        {
+            Calls = run.Findings.All.Count == 0 ? "" : new CallReport(run.History.Operations, run.Findings.All).ToString(),
+        };
 
     /// <summary>
     /// Returns the text that follows the first headline: the other headlines, the calls, the recent events, and each finding with
     /// its stack trace.
     /// </summary>
-    public string Describe() => string.Join(
-        '\n',
-        [
-            .. Findings.Skip(1).Select(finding => $"also {finding.Headline}"),
-            .. Calls.Length == 0 ? Array.Empty<string>() : ["", Calls],
-            "",
-            Report,
-            "",
-            "found at:",
-            string.Join("\n\n", Findings),
-        ]);
+    public string Describe() =>
+        string.Join(
+            '\n',
+            [
+                .. Findings.Skip(1).Select(finding => $"also {finding.Headline}"),
+                .. Calls.Length == 0 ? Array.Empty<string>() : ["", Calls],
+                "",
+                Report,
+                "",
+                "found at:",
+                string.Join("\n\n", Findings),
+            ]
+        );
 }

@@ -76,28 +76,45 @@ internal sealed record RunnerOptions
                 continue;
             }
 
-            if (options.WithFlag(name) is { } flagged) options = flagged;
-            else if (!IsOption(name)) (options, error) = (null, $"'{name}' is not an option");
-            else if (at + 1 == arguments.Count) (options, error) = (null, $"{name} requires a value");
-            else options = options.With(name, arguments[++at], out error);
+            if (options.WithFlag(name) is { } flagged)
+                options = flagged;
+            else if (!IsOption(name))
+                (options, error) = (null, $"'{name}' is not an option");
+            else if (at + 1 == arguments.Count)
+                (options, error) = (null, $"{name} requires a value");
+            else
+                options = options.With(name, arguments[++at], out error);
         }
 
-        if (options is null) return null;
+        if (options is null)
+            return null;
         error = options.FindConflict() ?? "";
         return error.Length == 0 ? options : null;
     }
 
     private static bool IsOption(string name) =>
-        name is "--minutes" or "--seeds" or "--first" or "--fixed" or "--corpus" or "--property" or "--replay"
-            or "--seed" or "--schedule" or "--shrink" or "--mutant" or "--workers";
+        name
+            is "--minutes"
+                or "--seeds"
+                or "--first"
+                or "--fixed"
+                or "--corpus"
+                or "--property"
+                or "--replay"
+                or "--seed"
+                or "--schedule"
+                or "--shrink"
+                or "--mutant"
+                or "--workers";
 
-    private RunnerOptions? WithFlag(string name) => name switch
-    {
-        "--verbose" => this with { Verbose = true },
-        "--mutants" => this with { MutantNames = [] },
-        "--plain" => this with { Plain = true },
-        _ => null,
-    };
+    private RunnerOptions? WithFlag(string name) =>
+        name switch
+        {
+            "--verbose" => this with { Verbose = true },
+            "--mutants" => this with { MutantNames = [] },
+            "--plain" => this with { Plain = true },
+            _ => null,
+        };
 
     private RunnerOptions? With(string name, string value, out string error)
     {
@@ -115,7 +132,11 @@ internal sealed record RunnerOptions
         };
         return name switch
         {
-            "--minutes" when double.TryParse(value, NumberStyles.AllowDecimalPoint, culture, out double minutes) && minutes > 0 => this with { Minutes = minutes },
+            "--minutes" when double.TryParse(value, NumberStyles.AllowDecimalPoint, culture, out double minutes) && minutes > 0 =>
+                this with
+                {
+                    Minutes = minutes,
+                },
             "--seeds" when isPositive => this with { Seeds = number },
             "--first" when isNumber => this with { First = number },
             "--fixed" when isPositive => this with { Fixed = number },
@@ -136,13 +157,26 @@ internal sealed record RunnerOptions
     {
         bool many = Minutes is not null || Seeds is not null || Corpus is not null || Fixed is not null || Property is not null;
         bool fromFile = Schedule is not null && Seed is null;
-        int modes = (many ? 1 : 0) + (Seed is not null ? 1 : 0) + (fromFile ? 1 : 0) + (Shrink is not null ? 1 : 0) + (MutantNames is not null ? 1 : 0);
-        if (modes == 0) return "no mode was given";
-        if (modes > 1) return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
-        if (First is not null && Seeds is null && Minutes is null) return "--first requires --seeds or --minutes";
-        if (Replay is not null && Property is null) return "--replay requires --property";
-        if (Verbose && Seed is null && !fromFile) return "--verbose requires --seed or --schedule";
-        if (Plain && MutantNames is null) return "--plain requires --mutants";
-        return MutantName is not null && (many || MutantNames is not null) ? "--mutant requires --seed, --schedule or --shrink" : null;
+        int modes =
+            (many ? 1 : 0)
+            + (Seed is not null ? 1 : 0)
+            + (fromFile ? 1 : 0)
+            + (Shrink is not null ? 1 : 0)
+            + (MutantNames is not null ? 1 : 0);
+        if (modes == 0)
+            return "no mode was given";
+        if (modes > 1)
+            return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
+        if (First is not null && Seeds is null && Minutes is null)
+            return "--first requires --seeds or --minutes";
+        if (Replay is not null && Property is null)
+            return "--replay requires --property";
+        if (Verbose && Seed is null && !fromFile)
+            return "--verbose requires --seed or --schedule";
+        if (Plain && MutantNames is null)
+            return "--plain requires --mutants";
+        return MutantName is not null && (many || MutantNames is not null)
+            ? "--mutant requires --seed, --schedule or --shrink"
+            : null;
     }
 }

@@ -49,7 +49,9 @@ internal sealed partial class SeedEnd
         using var view = new PooledBuffer();
         for (int shard = 0; shard < workload.Shards; shard++)
         {
-            JobStore store = cluster.Nodes.Select(node => node.Node!.Parts.Applies[shard].Store).MaxBy(each => each.AppliedIndex.Value)!;
+            JobStore store = cluster
+                .Nodes.Select(node => node.Node!.Parts.Applies[shard].Store)
+                .MaxBy(each => each.AppliedIndex.Value)!;
             using var found = new PooledBuffer();
             long next = 0;
             do next = store.FindJobs(wanted, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
@@ -59,7 +61,8 @@ internal sealed partial class SeedEnd
             {
                 var id = new JobId(listed.Sequence, new ShardId((ushort)shard), listed.Slot);
                 view.Clear();
-                if (store.TryWriteJob(id, withPayload: false, new MessagePackWriter(view))) jobs.Add((id, JobSnapshot.Read(view.WrittenSpan, out _)));
+                if (store.TryWriteJob(id, withPayload: false, new MessagePackWriter(view)))
+                    jobs.Add((id, JobSnapshot.Read(view.WrittenSpan, out _)));
             }
         }
 

@@ -12,7 +12,13 @@ namespace RaftQueue.Simulation;
 /// <summary>
 /// The final phase of a run, after all nodes have recovered: it probes every node, drains all jobs and runs the checkers.
 /// </summary>
-internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch watch, History history, Workload workload, RunTally tally)
+internal sealed partial class SeedEnd(
+    SimulatedCluster cluster,
+    ClusterWatch watch,
+    History history,
+    Workload workload,
+    RunTally tally
+)
 {
     private const long ResponseTimeoutMs = 15_000;
     private const int MaxAttempts = 250;
@@ -23,6 +29,7 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
     private readonly Dictionary<int, Dictionary<JobId, JobSnapshot>> _finalJobs = [];
     private readonly List<LogIndex> _ends = [];
+
     // queues that rejected a job because the state was full
     private readonly SortedSet<string> _rejected = new(StringComparer.Ordinal);
 
@@ -57,7 +64,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
                 Operation enqueue = EnqueueWithRetry(node, $"q{queue}");
                 Require.That(enqueue.IsOk || IsFull(enqueue), $"P11: {enqueue} through node {node.Id}");
                 RunTally.Count(tally.Healed, enqueue.IsOk ? "jobs accepted" : $"jobs rejected: {enqueue.Code}");
-                if (enqueue.Code == ResultCode.StateFull) _rejected.Add($"q{queue}");
+                if (enqueue.Code == ResultCode.StateFull)
+                    _rejected.Add($"q{queue}");
             }
         }
     }
@@ -78,7 +86,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
         for (int shard = 0; workload.HasNamedLimits && shard < workload.Shards; shard++)
         {
-            foreach (string name in Workload.LimitSettings) RemoveLimit(new ShardId((ushort)shard), name);
+            foreach (string name in Workload.LimitSettings)
+                RemoveLimit(new ShardId((ushort)shard), name);
         }
     }
 
@@ -111,7 +120,14 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     {
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
         Operation put = New(node, OperationKind.PutQueue, queue);
-        Complete(node, put, ClientCommands.PutQueue(put, new SettingsPatch { Limits = [("maxJobs", maxJobs), ("onFull", maxJobs is null ? null : "wait")] }));
+        Complete(
+            node,
+            put,
+            ClientCommands.PutQueue(
+                put,
+                new SettingsPatch { Limits = [("maxJobs", maxJobs), ("onFull", maxJobs is null ? null : "wait")] }
+            )
+        );
         return put.IsOk;
     }
 
@@ -126,15 +142,19 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         {
             while (HasPendingWork())
             {
-                Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: due work is processed and cross-shard messages are delivered within {DrainMs} ms");
+                Require.That(
+                    cluster.Clock.MonotonicMicroseconds < end,
+                    $"P11: due work is processed and cross-shard messages are delivered within {DrainMs} ms"
+                );
                 cluster.RunFor(10);
             }
 
-            foreach (string name in workload.QueueNames) Drain(name, end);
-        }
-        while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasPendingWork() || CancelBlockedJobs());
+            foreach (string name in workload.QueueNames)
+                Drain(name, end);
+        } while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasPendingWork() || CancelBlockedJobs());
 
-        foreach (string name in _rejected) RequireSpaceRecovered(name);
+        foreach (string name in _rejected)
+            RequireSpaceRecovered(name);
     }
 
     private void Drain(string queue, long end)
@@ -144,15 +164,21 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: queue {queue} is not drained within {DrainMs} ms");
             Operation lease = LeaseAndAck(queue);
             if (before.Ready > 0 && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty })
-                Require.That(Counts(queue).Ready == 0, $"P11: a lease request returned empty although {before.Ready} jobs of {queue} were ready before it and some are ready after it: {lease}");
-            if (lease.Refusal is not null) cluster.RunFor(100);
+                Require.That(
+                    Counts(queue).Ready == 0,
+                    $"P11: a lease request returned empty although {before.Ready} jobs of {queue} were ready before it "
+                        + $"and some are ready after it: {lease}"
+                );
+            if (lease.Refusal is not null)
+                cluster.RunFor(100);
         }
     }
 
     /// <summary>
     /// Returns whether due work or cross-shard messages remain. Both can create jobs or make them ready without a client call.
     /// </summary>
-    private bool HasPendingWork() => cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
+    private bool HasPendingWork() =>
+        cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
 
     /// <summary>Records the final state of every node.</summary>
     public void RecordFinalState()
@@ -178,7 +204,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         {
             Truth = truth,
             IdleJobs = _idleJobs,
-            FinalJobs = !ended ? [] : _finalJobs.ToDictionary(pair => pair.Key, pair => (IReadOnlyDictionary<JobId, JobSnapshot>)pair.Value),
+            FinalJobs = !ended
+                ? []
+                : _finalJobs.ToDictionary(pair => pair.Key, pair => (IReadOnlyDictionary<JobId, JobSnapshot>)pair.Value),
             IdempotencyWindowMs = workload.Settings.IdempotencyWindowMs,
             HasFewKeys = workload.Settings.MaxIdempotencyKeys < new ReplicatedSettings().MaxIdempotencyKeys,
             LagMs = watch.LagMs,
@@ -186,13 +214,18 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             RecoveryNs = Recovery?.RecoveryNs ?? long.MaxValue,
             SlowestClock = RunRecord.SlowestTime * (1_000_000 - watch.MaxDriftPpm) / 1_000_000.0,
         };
-        foreach (ShardGroundTruth shard in truth?.Shards ?? []) findings.Try(() => RequireSameState(shard));
-        foreach (ShardGroundTruth shard in (ended ? truth?.Shards : null) ?? []) findings.Try(() => watch.Pages.CompareReplay(shard));
-        foreach ((_, Action<RunRecord> check) in Verdicts.All) findings.Try(() => check(record));
+        foreach (ShardGroundTruth shard in truth?.Shards ?? [])
+            findings.Try(() => RequireSameState(shard));
+        foreach (ShardGroundTruth shard in (ended ? truth?.Shards : null) ?? [])
+            findings.Try(() => watch.Pages.CompareReplay(shard));
+        foreach ((_, Action<RunRecord> check) in Verdicts.All)
+            findings.Try(() => check(record));
         findings.Try(() => DefiniteChecker.Check(record, grant => grant.StampMs < HealedMs || HasEnded(grant.Call!)));
         foreach (ShardGroundTruth shard in truth?.Shards ?? [])
         {
-            findings.Try(() => LateChecker.Check(shard.Shard, shard.Due, HealedMs, shard.Backlog.Entries, index => SteppedMs(shard, index)));
+            findings.Try(() =>
+                LateChecker.Check(shard.Shard, shard.Due, HealedMs, shard.Backlog.Entries, index => SteppedMs(shard, index))
+            );
             Behind.Add(shard.Backlog);
             tally.Steered.Add(shard.Coverage);
             RunTally.Count(tally.Accepted, "schedule firings", shard.Fired.Count);
@@ -200,11 +233,15 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
 
         foreach (Operation call in history.Operations)
         {
-            if (call.IsOk) RunTally.Count(tally.Accepted, call.Kind.ToString());
+            if (call.IsOk)
+                RunTally.Count(tally.Accepted, call.Kind.ToString());
         }
 
         List<(LogIndex Index, long StampMs, long LateMs)> due = [.. (truth?.Shards ?? []).SelectMany(shard => shard.Due)];
-        LateMs = ([.. due.Select(each => each.LateMs)], [.. due.Where(each => each.StampMs - each.LateMs >= HealedMs).Select(each => each.LateMs)]);
+        LateMs = (
+            [.. due.Select(each => each.LateMs)],
+            [.. due.Where(each => each.StampMs - each.LateMs >= HealedMs).Select(each => each.LateMs)]
+        );
         return truth;
     }
 
@@ -225,16 +262,20 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         LogIndex[] known = [.. Enumerable.Range(0, workload.Shards).Select(watch.CommittedTo)];
         LogIndex[] ends = ended ? [.. _ends] : known;
         // A watch that stopped observing may have missed committed entries.
-        if (watch.IsIncomplete && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second))) return null;
+        if (watch.IsIncomplete && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second)))
+            return null;
         return GroundTruth.Replay(
             history,
             [.. ends.Select((index, shard) => watch.Log(shard, index))],
-            [.. ends.Select((index, shard) => watch.Pages.Audits(new ShardId((ushort)shard), index))]);
+            [.. ends.Select((index, shard) => watch.Pages.Audits(new ShardId((ushort)shard), index))]
+        );
     }
 
-    private void RequireSameState(ShardGroundTruth shard) => Require.That(
-        watch.StateHashAt(shard.Shard, shard.LastIndex) is not { } hash || hash == shard.StateHash,
-        $"P10: shard {shard.Shard}: replaying the log to {shard.LastIndex} produces a different state hash");
+    private void RequireSameState(ShardGroundTruth shard) =>
+        Require.That(
+            watch.StateHashAt(shard.Shard, shard.LastIndex) is not { } hash || hash == shard.StateHash,
+            $"P10: shard {shard.Shard}: replaying the log to {shard.LastIndex} produces a different state hash"
+        );
 
     /// <summary>Builds an enqueue of a job with a fresh unique key, so that it is never deduplicated.</summary>
     /// <param name="node">The node that receives the call.</param>
@@ -248,10 +289,23 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         string name = $"e{history.NextId}";
         long? delayMs = isSteady ? 0 : null;
         long? expireAfterMs = isSteady ? SteadyMs : null;
-        var request = new RequestedJob { Payload = $"\"{name}\"", UniqueKey = name, DelayMs = delayMs, ExpireAfterMs = expireAfterMs };
+        var request = new RequestedJob
+        {
+            Payload = $"\"{name}\"",
+            UniqueKey = name,
+            DelayMs = delayMs,
+            ExpireAfterMs = expireAfterMs,
+        };
         string? mark = waitMs > 0 ? name : null;
         Operation call = New(node, OperationKind.Enqueue, queue, jobs: [request], waitMs: waitMs, mark: mark);
-        var job = new PlainJob { Payload = $"\"{name}\"", Key = name, DelayMs = delayMs, ExpireAfterMs = expireAfterMs, Headers = mark is null ? null : ["traceparent", mark] };
+        var job = new PlainJob
+        {
+            Payload = $"\"{name}\"",
+            Key = name,
+            DelayMs = delayMs,
+            ExpireAfterMs = expireAfterMs,
+            Headers = mark is null ? null : ["traceparent", mark],
+        };
         return (call, ClientCommands.Enqueue(call, [job]));
     }
 
@@ -263,7 +317,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         long pullAheadMs = 0,
         long waitMs = 2_000,
         long maxBytes = ClientCommands.LeaseBytes,
-        string? key = null)
+        string? key = null
+    )
     {
         Operation call = New(
             node,
@@ -274,7 +329,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             waitMs: waitMs,
             queues: queues,
             pullAheadMs: pullAheadMs,
-            key: key);
+            key: key
+        );
         return (call, ClientCommands.Lease(call, queues, maxJobs, maxBytes));
     }
 
@@ -283,7 +339,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     {
         (Operation acks, byte[] body) = AckAll(node, grants[0].Queue, grants);
         Complete(node, acks, body);
-        foreach (Operation ack in acks.Rows) Require.That(ack.TokenAccepted, $"P11: a lease granted during the drain is still valid: {ack}");
+        foreach (Operation ack in acks.Rows)
+            Require.That(ack.TokenAccepted, $"P11: a lease granted during the drain is still valid: {ack}");
     }
 
     public (Operation Call, byte[] Body) Ack(SimulatedNode node, string queue, Grant grant)
@@ -296,14 +353,19 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     public static Task<CommandOutcome> Send(History history, Operation operation, Node node, byte[] body)
     {
         history.Add(operation);
-        foreach (Operation row in operation.Rows) history.Add(row);
+        foreach (Operation row in operation.Rows)
+            history.Add(row);
         ulong before = node.Parts.Shared.LastRequestNumber;
-        Task<CommandOutcome> request = operation.Kind == OperationKind.Lease
-            ? node.LeaseAsync([new LeaseSegment(operation.Shard, body)], operation.WaitMs, default).AsTask()
-            : operation.WaitsForCapacity ? node.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(operation.Queue), body, operation.WaitMs, default).AsTask()
+        Task<CommandOutcome> request =
+            operation.Kind == OperationKind.Lease
+                ? node.LeaseAsync([new LeaseSegment(operation.Shard, body)], operation.WaitMs, default).AsTask()
+            : operation.WaitsForCapacity
+                ? node.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(operation.Queue), body, operation.WaitMs, default)
+                    .AsTask()
             : node.SubmitAsync(operation.Shard, ClientResponses.TypeOf(operation.Kind), body).AsTask();
         ulong after = node.Parts.Shared.LastRequestNumber;
-        if (after != before && !operation.WaitsForCapacity) operation.Request = (node.Parts.Shared.Incarnation, after);
+        if (after != before && !operation.WaitsForCapacity)
+            operation.Request = (node.Parts.Shared.Incarnation, after);
         return request;
     }
 
@@ -314,7 +376,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         {
             (Operation enqueue, byte[] body) = Enqueue(node, queue);
             Complete(node, enqueue, body);
-            if (attempt == MaxAttempts || enqueue.Refusal != nameof(NotAppliedReason.Overloaded)) return enqueue;
+            if (attempt == MaxAttempts || enqueue.Refusal != nameof(NotAppliedReason.Overloaded))
+                return enqueue;
             cluster.RunFor(100);
         }
     }
@@ -326,7 +389,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     private void RequireSpaceRecovered(string queue)
     {
         long end = cluster.Clock.MonotonicMicroseconds + ((workload.Settings.DefaultKeepMs + ExpiryGraceMs) * 1000);
-        while (IsStateFull(queue) && cluster.Clock.MonotonicMicroseconds < end) cluster.RunFor(100);
+        while (IsStateFull(queue) && cluster.Clock.MonotonicMicroseconds < end)
+            cluster.RunFor(100);
         if (IsStateFull(queue))
         {
             RunTally.Count(tally.Healed, "queues whose state stayed full");
@@ -334,7 +398,10 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         }
 
         Operation enqueue = EnqueueWithRetry(cluster.Nodes[history.NextId % cluster.Nodes.Count], queue);
-        Require.That(enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues, $"P11: a state that has space again accepts jobs: {enqueue}");
+        Require.That(
+            enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues,
+            $"P11: a state that has space again accepts jobs: {enqueue}"
+        );
         RunTally.Count(tally.Healed, "queues that accepted jobs again after a full state");
         DrainQueue(queue);
     }
@@ -342,7 +409,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     /// <summary>Leases and acks until every job of the queue is finished.</summary>
     public void DrainQueue(string queue)
     {
-        while (Counts(queue).Unfinished > 0) LeaseAndAck(queue);
+        while (Counts(queue).Unfinished > 0)
+            LeaseAndAck(queue);
     }
 
     /// <summary>
@@ -362,18 +430,26 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
         (Operation lease, byte[] body) = Lease(node, [queue], maxJobs);
         Complete(node, lease, body);
-        if (lease.Grants.Count == 0) return lease;
+        if (lease.Grants.Count == 0)
+            return lease;
         Finish(node, lease.Grants);
-        if (isFull) RunTally.Count(tally.Healed, "jobs finished while the state was full", lease.Grants.Count);
+        if (isFull)
+            RunTally.Count(tally.Healed, "jobs finished while the state was full", lease.Grants.Count);
         return lease;
     }
 
     /// <summary>Builds one batch ack with a row per lease.</summary>
     private (Operation Call, byte[] Body) AckAll(SimulatedNode node, string queue, IReadOnlyList<Grant> grants)
     {
-        List<Operation> rows = [.. grants.Select((grant, row) => New(node, OperationKind.Ack, queue, grant.Job, grant.Fence, row: row + 1))];
+        List<Operation> rows =
+        [
+            .. grants.Select((grant, row) => New(node, OperationKind.Ack, queue, grant.Job, grant.Fence, row: row + 1)),
+        ];
         Operation call = New(node, OperationKind.Ack, queue, rows: rows);
-        return (call, ClientCommands.Tokens(call, [.. grants.Select(grant => new ModelItem(new LeaseToken(grant.Job, grant.Fence)))]));
+        return (
+            call,
+            ClientCommands.Tokens(call, [.. grants.Select(grant => new ModelItem(new LeaseToken(grant.Job, grant.Fence)))])
+        );
     }
 
     /// <summary>
@@ -388,12 +464,16 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
     {
         byte[] name = Encoding.UTF8.GetBytes(queue);
         ReadOutcome read = cluster.Await(
-            cluster.Nodes[0].Node!.ReadAsync(
-                QueueName.ShardOf(name, workload.Shards),
-                ReadConsistency.Linearizable,
-                name,
-                static (store, request, into) => store.TryWriteQueue(request, new MessagePackWriter(into))),
-            "a queue read");
+            cluster
+                .Nodes[0]
+                .Node!.ReadAsync(
+                    QueueName.ShardOf(name, workload.Shards),
+                    ReadConsistency.Linearizable,
+                    name,
+                    static (store, request, into) => store.TryWriteQueue(request, new MessagePackWriter(into))
+                ),
+            "a queue read"
+        );
         if (!read.Decided)
         {
             // A long-polling read that a client abandoned keeps its permit until its wait expires. The drain has its own
@@ -403,7 +483,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         }
 
         // The queue was removed with its last job, or all its enqueues were rejected.
-        if (!read.Found) return (0, 0);
+        if (!read.Found)
+            return (0, 0);
         var reader = new MessagePackReader(read.Result.Span);
         Require.Readable(QueueView.TryRead(ref reader, out QueueView view));
         long ready = view.CountOf(JobState.Ready);
@@ -416,13 +497,16 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         var ids = new HashSet<JobId>();
         foreach (Operation operation in history.Operations)
         {
-            if (operation.Job is { } job) ids.Add(job);
+            if (operation.Job is { } job)
+                ids.Add(job);
             foreach (RequestedJob request in operation.Jobs)
             {
-                if (request.Job is { } named) ids.Add(named);
+                if (request.Job is { } named)
+                    ids.Add(named);
             }
 
-            foreach (Grant grant in operation.Grants) ids.Add(grant.Job);
+            foreach (Grant grant in operation.Grants)
+                ids.Add(grant.Job);
         }
 
         ids.RemoveWhere(id => id.Shard.Value != shard);
@@ -432,8 +516,12 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
             if (!_finalJobs.TryGetValue(node.Id.Value, out Dictionary<JobId, JobSnapshot>? jobs))
                 _finalJobs.Add(node.Id.Value, jobs = []);
             JobStore store = node.Node!.Parts.Applies[shard].Store;
-            if (_ends.Count == shard) _ends.Add(store.AppliedIndex);
-            Require.That(store.AppliedIndex == _ends[shard], $"P11: node {node.Id} is at index {store.AppliedIndex} of shard {shard}, others at {_ends[shard]}");
+            if (_ends.Count == shard)
+                _ends.Add(store.AppliedIndex);
+            Require.That(
+                store.AppliedIndex == _ends[shard],
+                $"P11: node {node.Id} is at index {store.AppliedIndex} of shard {shard}, others at {_ends[shard]}"
+            );
             foreach (JobId id in ids)
             {
                 buffer.Clear();
@@ -448,7 +536,8 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         var request = new ValueTask<CommandOutcome>(Send(history, operation, node.Node!, body));
         ClientResponses.Record(operation, cluster.Await(request, $"{operation.Kind} through node {node.Id}", ResponseTimeoutMs));
         history.Returned(operation);
-        foreach (Operation row in operation.Rows) history.Returned(row);
+        foreach (Operation row in operation.Rows)
+            history.Returned(row);
     }
 
     private Operation New(
@@ -467,7 +556,9 @@ internal sealed partial class SeedEnd(SimulatedCluster cluster, ClusterWatch wat
         int row = 0,
         IReadOnlyList<Operation>? rows = null,
         string? schedule = null,
-        string? mark = null) => new()
+        string? mark = null
+    ) =>
+        new()
         {
             Id = history.NextId + row,
             Client = DrainClient,

@@ -19,7 +19,8 @@ internal sealed record SeedOutcome(
     IReadOnlyDictionary<FaultKind, int> Faults,
     IReadOnlyDictionary<FaultKind, int> Skipped,
     IReadOnlyDictionary<OperationKind, int> Operations,
-    IReadOnlyDictionary<string, int> Refusals)
+    IReadOnlyDictionary<string, int> Refusals
+)
 {
     /// <summary>Simulated time until everything healed.</summary>
     public required double FaultSeconds { get; init; }
@@ -46,22 +47,40 @@ internal sealed record SeedOutcome(
         using SeedRun run = create();
         var verdict = RunVerdict.Of(run);
         SeedOutcome outcome = Of(seed, run);
-        return !verdict.Failed ? outcome : outcome with
-        {
-            Failure = $"FAILED  seed {seed}: {verdict.Headline}\n"
-                + $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --seed {seed} --verbose\n"
-                + $"shrink: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n{verdict.Describe()}",
-        };
+        return !verdict.Failed
+            ? outcome
+            : outcome with
+            {
+                Failure =
+                    $"FAILED  seed {seed}: {verdict.Headline}\n"
+                    + $"replay: dotnet run -c Release --project jepsen-style-tests/Simulation -- --seed {seed} --verbose\n"
+                    + $"shrink: dotnet run -c Release --project jepsen-style-tests/Simulation -- --shrink {seed}\n"
+                    + $"{verdict.Describe()}",
+            };
     }
 
     /// <summary>Collects the statistics of a run that has ended. The caller sets the failure, if any.</summary>
     public static SeedOutcome Of(ulong seed, SeedRun run)
     {
-        var operations = run.History.Operations.GroupBy(operation => operation.Kind).ToDictionary(kind => kind.Key, kind => kind.Count());
-        var refusals = run.History.Operations.Where(operation => operation.Refusal is not null)
-            .GroupBy(operation => operation.Refusal!).ToDictionary(why => why.Key, why => why.Count());
+        var operations = run
+            .History.Operations.GroupBy(operation => operation.Kind)
+            .ToDictionary(kind => kind.Key, kind => kind.Count());
+        var refusals = run
+            .History.Operations.Where(operation => operation.Refusal is not null)
+            .GroupBy(operation => operation.Refusal!)
+            .ToDictionary(why => why.Key, why => why.Count());
         return new SeedOutcome(
-            seed, null, run.Hash, run.SimulatedSeconds, run.Events, run.Pages, run.FaultsInjected, run.FaultsSkipped, operations, refusals)
+            seed,
+            null,
+            run.Hash,
+            run.SimulatedSeconds,
+            run.Events,
+            run.Pages,
+            run.FaultsInjected,
+            run.FaultsSkipped,
+            operations,
+            refusals
+        )
         {
             FaultSeconds = run.FaultSeconds,
             Times = run.Times,

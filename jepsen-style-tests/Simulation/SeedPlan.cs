@@ -80,7 +80,8 @@ internal sealed record SeedPlan
         int nodes = OneIn(3) ? 5 : 3;
         SplitMix64 limits = streams.Open("limits");
         bool isSmall = limits.NextBelow(2) == 0;
-        long Limit(long usual, long min, long spread) => isSmall && limits.NextBelow(3) == 0 ? min + limits.NextBelow(spread) : usual;
+        long Limit(long usual, long min, long spread) =>
+            isSmall && limits.NextBelow(3) == 0 ? min + limits.NextBelow(spread) : usual;
         return new SeedPlan
         {
             MaxPendingRequests = (int)Limit(16_384, 2, 6),
@@ -92,7 +93,10 @@ internal sealed record SeedPlan
             Nodes = nodes,
             Shards = OneIn(3) ? 3 : 1,
             DurationMs = 40_000 + random.NextBelow(25_000),
-            Weather = DrawNetworkConditions(streams.Open("weather")) with { TransferBytesPerMs = DrawTransferSpeed(streams.Open("transfers")) },
+            Weather = DrawNetworkConditions(streams.Open("weather")) with
+            {
+                TransferBytesPerMs = DrawTransferSpeed(streams.Open("transfers")),
+            },
             FaultGapMs = DrawGap(random),
             ResidentPages = UsualResidentPages + (int)random.NextBelow(MaxResidentPages + 1 - UsualResidentPages),
             HealsMajorityFirst = OneIn(2) | streams.Open("majority too").NextBelow(5) < 2,
@@ -103,29 +107,36 @@ internal sealed record SeedPlan
     }
 
     /// <summary>Returns the minimum if the state is capped so low that it would otherwise fit in memory entirely.</summary>
-    public int ResidentPagesFor(Workload workload) => workload.Settings.StateHighWaterPages > 0 ? MinResidentPages : ResidentPages;
+    public int ResidentPagesFor(Workload workload) =>
+        workload.Settings.StateHighWaterPages > 0 ? MinResidentPages : ResidentPages;
 
     /// <summary>Generates the workload for this plan.</summary>
     public Workload DrawWorkload(RandomStreams streams) => Workload.Draw(Shards, streams);
 
     public override string ToString() =>
-        $"{Nodes} nodes, {Shards} shards, {DurationMs} ms, {ResidentPages} pages in memory, limits of {MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} reads, {MaxQueuedBytes} bytes per connection, {(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority first, " : "")}{(SpoilsState ? "a bit flips in a state, " : "")}{Weather}, "
+        $"{Nodes} nodes, {Shards} shards, {DurationMs} ms, {ResidentPages} pages in memory, limits of "
+        + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
+        + $"reads, {MaxQueuedBytes} bytes per connection, "
+        + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority first, " : "")}{(SpoilsState ? "a bit flips in a state, " : "")}{Weather}, "
         + $"wrong clocks {string.Join(' ', WrongClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
 
     private static List<int> DrawWrongClocks(int nodes, SplitMix64 random)
     {
         int first = 1 + (int)random.NextBelow(nodes);
-        return nodes < 5 || random.NextBelow(2) == 0 ? [first] : [first, 1 + ((first + (int)random.NextBelow(nodes - 1)) % nodes)];
+        return nodes < 5 || random.NextBelow(2) == 0
+            ? [first]
+            : [first, 1 + ((first + (int)random.NextBelow(nodes - 1)) % nodes)];
     }
 
     /// <summary>Picks a fault rate, from one or two per run to several per second.</summary>
-    private static long DrawGap(SplitMix64 random) => random.NextBelow(8) switch
-    {
-        0 => 60 + random.NextBelow(300),
-        1 => 5_000 + random.NextBelow(30_000),
-        _ => 300 + random.NextBelow(4_000),
-    };
+    private static long DrawGap(SplitMix64 random) =>
+        random.NextBelow(8) switch
+        {
+            0 => 60 + random.NextBelow(300),
+            1 => 5_000 + random.NextBelow(30_000),
+            _ => 300 + random.NextBelow(4_000),
+        };
 
     /// <summary>In some runs a checkpoint transfer is so slow that the sender writes newer checkpoints in the meantime.</summary>
     private static long DrawTransferSpeed(SplitMix64 random) => random.NextBelow(4) == 0 ? 300 + random.NextBelow(3_000) : 0;

@@ -49,7 +49,8 @@ internal sealed partial class SeedRun
     private void RunClientsDuringMajority()
     {
         int before = History.Operations.Count;
-        foreach (SimulatedClient client in _clients) client.Act();
+        foreach (SimulatedClient client in _clients)
+            client.Act();
         Tally.CallsDuringMajority += History.Operations.Count - before;
     }
 
@@ -57,9 +58,13 @@ internal sealed partial class SeedRun
     private string TryRequireMajorityProgress(SplitMix64 random)
     {
         // Resolving a divergence needs the state hash of one more node, which may be a node that stays down.
-        if (_cluster.CorruptedStates.Any) return "skipped: a bit flipped in a state";
+        if (_cluster.CorruptedStates.Any)
+            return "skipped: a bit flipped in a state";
         _faults.Budget.Observe();
-        List<SimulatedNode> nodes = [.. _cluster.Nodes.OrderByDescending(_faults.Budget.IsIntact).ThenBy(_ => random.NextUInt64())];
+        List<SimulatedNode> nodes =
+        [
+            .. _cluster.Nodes.OrderByDescending(_faults.Budget.IsIntact).ThenBy(_ => random.NextUInt64()),
+        ];
         int majority = (nodes.Count / 2) + 1;
         if (!_faults.Budget.IsIntact(nodes[majority - 1]))
         {
@@ -68,10 +73,17 @@ internal sealed partial class SeedRun
             return "skipped: no majority ever stored the first entry";
         }
 
-        while (majority < nodes.Count && _faults.Budget.IsIntact(nodes[majority]) && !_faults.Budget.FormsQuorum(nodes.Take(majority))) majority++;
-        if (!_faults.Budget.FormsQuorum(nodes.Take(majority))) return "skipped: the intact nodes are not a majority of every membership";
+        while (
+            majority < nodes.Count
+            && _faults.Budget.IsIntact(nodes[majority])
+            && !_faults.Budget.FormsQuorum(nodes.Take(majority))
+        )
+            majority++;
+        if (!_faults.Budget.FormsQuorum(nodes.Take(majority)))
+            return "skipped: the intact nodes are not a majority of every membership";
         History.Fault($"only {string.Join(' ', nodes.Take(majority).Select(node => node.Id))} heal");
-        foreach (SimulatedNode other in nodes.Skip(majority)) Afflict(other, random);
+        foreach (SimulatedNode other in nodes.Skip(majority))
+            Afflict(other, random);
         _faults.Heal(nodes.Take(majority).Select(node => node.Id).ToHashSet());
         long since = Now;
         _clientsContinue = true;
@@ -81,7 +93,8 @@ internal sealed partial class SeedRun
             int turn = queue;
             (bool isShown, string what) = RequireProgress($"q{queue}", () => nodes[turn++ % majority], since);
             RunTally.Count(Tally.Queues, what);
-            if (isShown) Times.MajorityMs.Add((Now - since) / 1000);
+            if (isShown)
+                Times.MajorityMs.Add((Now - since) / 1000);
             since = Now;
         }
 
@@ -99,24 +112,38 @@ internal sealed partial class SeedRun
         {
             Require.That(
                 after[shard] - before[shard] <= CalmTerms,
-                $"P11: shard {shard} went from term {before[shard]} to {after[shard]} in {CalmMs} ms without a new fault");
+                $"P11: shard {shard} went from term {before[shard]} to {after[shard]} in {CalmMs} ms without a new fault"
+            );
         }
     }
 
     private long[] Terms(IReadOnlyList<SimulatedNode> nodes) =>
-    [
-        .. Enumerable.Range(0, Plan.Shards).Select(shard =>
-            nodes.Max(node => node.Node?.Parts.Replica.Shards[shard].Raft.Term.Value ?? 0)),
-    ];
+        [
+            .. Enumerable
+                .Range(0, Plan.Shards)
+                .Select(shard => nodes.Max(node => node.Node?.Parts.Replica.Shards[shard].Raft.Term.Value ?? 0)),
+        ];
 
     private void Afflict(SimulatedNode node, SplitMix64 random)
     {
-        FaultKind[] kinds = [FaultKind.Die, FaultKind.Isolate, FaultKind.Deafen, FaultKind.Mute, FaultKind.Pause, FaultKind.HangLog, FaultKind.HangApply, FaultKind.BreakDisk];
+        FaultKind[] kinds =
+        [
+            FaultKind.Die,
+            FaultKind.Isolate,
+            FaultKind.Deafen,
+            FaultKind.Mute,
+            FaultKind.Pause,
+            FaultKind.HangLog,
+            FaultKind.HangApply,
+            FaultKind.BreakDisk,
+        ];
         int drawn = (int)random.NextBelow(kinds.Length + 1);
         ulong salt = random.NextUInt64();
-        if (Plan.Affliction is { } fixedKind) _faults.InjectPermanent(fixedKind, node, salt);
+        if (Plan.Affliction is { } fixedKind)
+            _faults.InjectPermanent(fixedKind, node, salt);
         // The extra choice leaves the node as it is.
-        else if (drawn < kinds.Length) _faults.InjectPermanent(kinds[drawn], node, salt);
+        else if (drawn < kinds.Length)
+            _faults.InjectPermanent(kinds[drawn], node, salt);
     }
 
     /// <summary>
@@ -134,24 +161,57 @@ internal sealed partial class SeedRun
         {
             // The state is full of finished jobs that are retained beyond this phase. Both the rejection and the empty lease were
             // committed.
-            if (isEmpty && Now - since >= FullMicroseconds) return (false, "skipped: the state is full and no job is left to finish");
+            if (isEmpty && Now - since >= FullMicroseconds)
+                return (false, "skipped: the state is full and no job is left to finish");
             long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
-            Require.That(took < boundMs * 1000, $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms");
+            Require.That(
+                took < boundMs * 1000,
+                $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms"
+            );
             // An overloaded node rejects calls immediately, so time must be advanced explicitly.
             _cluster.RunFor(20);
             SimulatedNode node = next();
-            for (int others = 1; others < _cluster.Nodes.Count && !IsMember(node, _end.ShardOf(queue)); others++) node = next();
-            _cluster.RunUntil(() => node.IsRunning || (node = next()).IsRunning, "a node of the healed majority is running", RecoveryMs);
+            for (int others = 1; others < _cluster.Nodes.Count && !IsMember(node, _end.ShardOf(queue)); others++)
+                node = next();
+            _cluster.RunUntil(
+                () => node.IsRunning || (node = next()).IsRunning,
+                "a node of the healed majority is running",
+                RecoveryMs
+            );
             Node asked = node.Node!;
-            if (!TryCall(asked, () => _end.Enqueue(node, queue), out Operation enqueue)) continue;
-            if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues }) return (false, "skipped: too many queues");
+            if (!TryCall(asked, () => _end.Enqueue(node, queue), out Operation enqueue))
+                continue;
+            if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues })
+                return (false, "skipped: too many queues");
             bool isFull = SeedEnd.IsFull(enqueue);
-            if (!enqueue.IsOk && !isFull) continue;
-            if (!TryCall(asked, () => _end.Lease(node, isFull ? QueuesOfSameShard(queue) : [queue], maxJobs: 1, pullAheadMs: isFull ? HourMs : 0), out Operation lease)) continue;
+            if (!enqueue.IsOk && !isFull)
+                continue;
+            if (
+                !TryCall(
+                    asked,
+                    () =>
+                        _end.Lease(
+                            node,
+                            isFull ? QueuesOfSameShard(queue) : [queue],
+                            maxJobs: 1,
+                            pullAheadMs: isFull ? HourMs : 0
+                        ),
+                    out Operation lease
+                )
+            )
+                continue;
             isEmpty = isFull && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty };
-            if (lease.Grants.Count == 0) continue;
-            if (!TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack) || !ack.TokenAccepted) continue;
-            Times.Met($"a job{(_clientsContinue ? " through a majority" : "")}{(isLossy ? " with loss" : "")}", (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000);
+            if (lease.Grants.Count == 0)
+                continue;
+            if (
+                !TryCall(asked, () => _end.Ack(node, lease.Grants[0].Queue, lease.Grants[0]), out Operation ack)
+                || !ack.TokenAccepted
+            )
+                continue;
+            Times.Met(
+                $"a job{(_clientsContinue ? " through a majority" : "")}{(isLossy ? " with loss" : "")}",
+                (Now - since - _longestMicroseconds - _lostMicroseconds) / 1000
+            );
             return (true, isFull ? "leased and finished with a full state" : "enqueued, leased and finished");
         }
     }
@@ -162,14 +222,22 @@ internal sealed partial class SeedRun
     /// </summary>
     private bool IsMember(SimulatedNode node, ShardId shard)
     {
-        Consensus.RaftNode? newest = _cluster.Nodes.Select(each => each.Node?.Parts.Replica.Shards[shard.Value].Raft)
-            .Where(raft => raft?.Membership is not null).MaxBy(raft => raft!.MembershipIndex);
+        Consensus.RaftNode? newest = _cluster
+            .Nodes.Select(each => each.Node?.Parts.Replica.Shards[shard.Value].Raft)
+            .Where(raft => raft?.Membership is not null)
+            .MaxBy(raft => raft!.MembershipIndex);
         return newest is null || newest.Membership!.IsVoter(node.Id);
     }
 
     /// <summary>Returns the queue followed by the other queues of its shard.</summary>
     private List<string> QueuesOfSameShard(string queue) =>
-        [queue, .. Enumerable.Range(0, Workload.Queues).Select(number => $"q{number}").Where(other => other != queue && _end.ShardOf(other) == _end.ShardOf(queue))];
+        [
+            queue,
+            .. Enumerable
+                .Range(0, Workload.Queues)
+                .Select(number => $"q{number}")
+                .Where(other => other != queue && _end.ShardOf(other) == _end.ShardOf(queue)),
+        ];
 
     /// <summary>
     /// Retries a call for a while if the node is overloaded. When competing with busy clients, restarting the three-call sequence
@@ -180,8 +248,10 @@ internal sealed partial class SeedRun
         for (int asked = 1; ; asked++)
         {
             (operation, byte[] body) = next();
-            if (!Call(operation, node, body)) return false;
-            if (operation.Refusal != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts) return true;
+            if (!Call(operation, node, body))
+                return false;
+            if (operation.Refusal != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts)
+                return true;
             _cluster.RunFor(3);
         }
     }
@@ -192,14 +262,21 @@ internal sealed partial class SeedRun
         long begin = Now;
         Task<CommandOutcome> asked = SeedEnd.Send(History, operation, node, body);
         _cluster.RunUntil(
-            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node), $"{operation.Kind} gets a response", CallTimeoutMs);
+            () => asked.IsCompleted || _cluster.Nodes.TrueForAll(each => each.Node != node),
+            $"{operation.Kind} gets a response",
+            CallTimeoutMs
+        );
         Times.Met($"{operation.Kind} gets a response", (Now - begin) / 1000);
-        if (asked.IsCompleted) ClientResponses.Record(operation, asked.GetAwaiter().GetResult());
-        else operation.End = OperationEnd.Info;
+        if (asked.IsCompleted)
+            ClientResponses.Record(operation, asked.GetAwaiter().GetResult());
+        else
+            operation.End = OperationEnd.Info;
         History.Returned(operation);
         // On a lossy network, several calls in a row can be lost by chance.
-        if (operation.End == OperationEnd.Info && _cluster.Network.Conditions.LossPercent > 0) _lostMicroseconds += Now - begin;
-        else _longestMicroseconds = Math.Max(_longestMicroseconds, Now - begin);
+        if (operation.End == OperationEnd.Info && _cluster.Network.Conditions.LossPercent > 0)
+            _lostMicroseconds += Now - begin;
+        else
+            _longestMicroseconds = Math.Max(_longestMicroseconds, Now - begin);
         return asked.IsCompleted;
     }
 }

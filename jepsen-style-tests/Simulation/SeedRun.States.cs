@@ -25,8 +25,10 @@ internal sealed partial class SeedRun
             {
                 bool run = _faults.StartHealed();
                 _faults.RestoreMembers();
-                if (run && _cluster.Nodes.TrueForAll(node => node.Node!.IsReady && !_cluster.CorruptedStates.Has(node.Id))) return true;
-                if (Now < checkpointAt) return false;
+                if (run && _cluster.Nodes.TrueForAll(node => node.Node!.IsReady && !_cluster.CorruptedStates.Has(node.Id)))
+                    return true;
+                if (Now < checkpointAt)
+                    return false;
                 checkpointAt = Now + CheckpointIntervalMicroseconds;
                 for (int shard = 0; shard < Plan.Shards; shard++)
                     _cluster.Leader(shard)?.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId((ushort)shard)));
@@ -34,7 +36,8 @@ internal sealed partial class SeedRun
             },
             "every node has the state that the log produces",
             SettleMs,
-            20);
+            20
+        );
         _faults.Budget.Observe();
         Tally.StatesCorrupted++;
         Tally.NodesOutvoted += _cluster.CorruptedStates.Outvoted;

@@ -19,11 +19,16 @@ internal sealed partial class SeedRun
             """;
     }
 
-    private static IEnumerable<string> Describe(SimulatedNode node) => node.Node is not { } running
-        ? [$"node {node.Id} is not running"]
-        : running.Parts.Replica.Shards.Select(shard =>
-            $"node {node.Id} {running.Parts.Shared.Incarnation} shard {shard.Shard}: {shard.Raft.Role} of {shard.Raft.Term}, leader {shard.Raft.Leader}, "
-            + $"log to {shard.Raft.LastIndex}, committed {shard.Raft.CommitIndex}, applied {shard.Link.AppliedIndex}, "
-            + $"cluster time behind by {(shard.Raft.Role == Consensus.Role.Leader ? BehindMs(node, shard.Shard.Value) : 0)} ms, {shard.Raft.Membership} "
-            + $"({string.Join(' ', shard.Raft.Membership?.Voters.Select(voter => voter.Incarnation) ?? [])})");
+    private static IEnumerable<string> Describe(SimulatedNode node) =>
+        node.Node is not { } running
+            ? [$"node {node.Id} is not running"]
+            : running.Parts.Replica.Shards.Select(shard =>
+                $"node {node.Id} {running.Parts.Shared.Incarnation} shard {shard.Shard}: "
+                + $"{shard.Raft.Role} of {shard.Raft.Term}, leader {shard.Raft.Leader}, "
+                + $"log to {shard.Raft.LastIndex}, committed {shard.Raft.CommitIndex}, applied {shard.Link.AppliedIndex}, "
+                + $"cluster time behind by "
+                + $"{(shard.Raft.Role == Consensus.Role.Leader ? BehindMs(node, shard.Shard.Value) : 0)} ms, "
+                + $"{shard.Raft.Membership} "
+                + $"({string.Join(' ', shard.Raft.Membership?.Voters.Select(voter => voter.Incarnation) ?? [])})"
+            );
 }

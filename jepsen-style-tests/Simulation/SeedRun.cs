@@ -31,15 +31,11 @@ internal sealed partial class SeedRun : IDisposable
 
     /// <summary>Creates the run that the seed generates.</summary>
     public SeedRun(ulong seed)
-        : this(seed, SeedPlan.Draw(new RandomStreams(seed)))
-    {
-    }
+        : this(seed, SeedPlan.Draw(new RandomStreams(seed))) { }
 
     /// <summary>Creates a run of the given plan, with the workload and faults that the seed generates for it.</summary>
     public SeedRun(ulong seed, SeedPlan plan)
-        : this(seed, plan, FaultSchedule.Draw(plan, new RandomStreams(seed)), plan.DrawWorkload(new RandomStreams(seed)))
-    {
-    }
+        : this(seed, plan, FaultSchedule.Draw(plan, new RandomStreams(seed)), plan.DrawWorkload(new RandomStreams(seed))) { }
 
     /// <summary>
     /// Creates a run of the given plan, faults and workload. All other randomness comes from the seed's streams.
@@ -50,11 +46,8 @@ internal sealed partial class SeedRun : IDisposable
         Schedule = schedule;
         Workload = workload;
         var streams = new RandomStreams(seed);
-        _cluster = new SimulatedCluster(
-            plan.Nodes,
-            plan.Shards,
-            streams.SeedOf("cluster"),
-            options => options with
+        _cluster = new SimulatedCluster(plan.Nodes, plan.Shards, streams.SeedOf("cluster"), options =>
+            options with
             {
                 Durability = plan.RepliesFromMemory ? Durability.QuorumMemory : Durability.QuorumFsync,
                 CheckpointLogMiB = 1,
@@ -65,7 +58,8 @@ internal sealed partial class SeedRun : IDisposable
                 MaxLeaseWaiters = plan.MaxLeaseWaiters,
                 MaxOpenReads = plan.MaxOpenReads,
                 Settings = workload.Settings,
-            });
+            }
+        );
         _cluster.Network.MaxQueuedBytes = plan.MaxQueuedBytes;
         _startedAt = Now;
         History = new History(() => Now, _cluster.AddToTimeline);
@@ -73,7 +67,11 @@ internal sealed partial class SeedRun : IDisposable
         _cluster.OmitsTimelineFromErrors = true;
         _watch = new ClusterWatch(_cluster, plan.Shards, Findings)
         {
-            MaxDriftPpm = schedule.Events.Where(fault => fault.Kind == FaultKind.DriftClock).Select(fault => Math.Abs(fault.Amount)).Append(0).Max(),
+            MaxDriftPpm = schedule
+                .Events.Where(fault => fault.Kind == FaultKind.DriftClock)
+                .Select(fault => Math.Abs(fault.Amount))
+                .Append(0)
+                .Max(),
             MaxMessageDelayMs = plan.Weather.MaxDelayMs(),
         };
         _faults = new FaultInjector(_cluster, schedule, History, _watch.Disks, plan.Shards);
@@ -89,7 +87,8 @@ internal sealed partial class SeedRun : IDisposable
 
         _end = new SeedEnd(_cluster, _watch, History, workload, Tally);
         // A backup copies one node's checkpoints, so it would contain a flipped bit that the cluster has not noticed yet.
-        if (workload.TakesBackups && !plan.SpoilsState) _backups = new BackupClient(_cluster, streams.Open("backups"), Tally);
+        if (workload.TakesBackups && !plan.SpoilsState)
+            _backups = new BackupClient(_cluster, streams.Open("backups"), Tally);
     }
 
     public SeedPlan Plan { get; }
@@ -132,7 +131,9 @@ internal sealed partial class SeedRun : IDisposable
         set
         {
             _cluster.Timeline.Watch = value;
-            History.Observer = value is null ? null : (call, hasEnded) => _cluster.Timeline.Show(hasEnded ? CallText.Completion(call) : CallText.Invocation(call));
+            History.Observer = value is null
+                ? null
+                : (call, hasEnded) => _cluster.Timeline.Show(hasEnded ? CallText.Completion(call) : CallText.Invocation(call));
         }
     }
 
@@ -168,7 +169,8 @@ internal sealed partial class SeedRun : IDisposable
         Tally.TailsLost = _faults.Budget.TailsLost;
         Tally.Evictions = _cluster.Nodes.Sum(node => node.Evictions);
         GroundTruth? truth = _end.RunCheckers(Findings, ended);
-        if (ended && truth is not null) Findings.Try(() => _backups?.CheckRestores(Workload, truth));
+        if (ended && truth is not null)
+            Findings.Try(() => _backups?.CheckRestores(Workload, truth));
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -181,15 +183,20 @@ internal sealed partial class SeedRun : IDisposable
             _faults.ReapStopped();
             // Observe before a fault takes a node down, and again after a node starts.
             _watch.AfterStep();
-            if (_faults.RunDue()) _watch.AfterStep();
-            foreach (SimulatedClient client in _clients) client.Poll();
-            if (_clientsContinue) RunClientsDuringMajority();
+            if (_faults.RunDue())
+                _watch.AfterStep();
+            foreach (SimulatedClient client in _clients)
+                client.Poll();
+            if (_clientsContinue)
+                RunClientsDuringMajority();
         };
         _cluster.Network.Conditions = Plan.Weather;
         _cluster.StartAll();
         RunFaultPhase();
-        if (Plan.HealsMajorityFirst) RequireMajorityProgress(_streams.Open("majority"));
-        if (_cluster.CorruptedStates.Any) SettleStates();
+        if (Plan.HealsMajorityFirst)
+            RequireMajorityProgress(_streams.Open("majority"));
+        if (_cluster.CorruptedStates.Any)
+            SettleStates();
         FaultSeconds = SimulatedSeconds;
         Heal();
         _end.DeleteSchedules();
@@ -208,10 +215,12 @@ internal sealed partial class SeedRun : IDisposable
         long end = Now + (Plan.DurationMs * 1000);
         while (Now < end)
         {
-            foreach (SimulatedClient client in _clients) client.Act();
+            foreach (SimulatedClient client in _clients)
+                client.Act();
             _backups?.Act();
             long next = Math.Min(end, _faults.NextMicroseconds);
-            foreach (SimulatedClient client in _clients) next = Math.Min(next, client.NextMicroseconds);
+            foreach (SimulatedClient client in _clients)
+                next = Math.Min(next, client.NextMicroseconds);
             _cluster.Step(Math.Max(next, Now + 1));
         }
 
@@ -228,22 +237,32 @@ internal sealed partial class SeedRun : IDisposable
         int turn = 0;
         (bool isShown, string what) = RequireProgress("q0", () => _cluster.Nodes[turn++ % _cluster.Nodes.Count], since);
         RunTally.Count(Tally.Healed, $"first job {what}");
-        if (isShown) Times.FirstResponseMs.Add((Now - since) / 1000);
-        RequireEventually(() => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is not null), "every shard has a leader");
+        if (isShown)
+            Times.FirstResponseMs.Add((Now - since) / 1000);
+        RequireEventually(
+            () => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is not null),
+            "every shard has a leader"
+        );
         RequireEventually(
             () =>
             {
                 _faults.RestoreMembers();
-                return _faults.CorruptDisks.IsComplete() && _cluster.Nodes.TrueForAll(node => node.Node is { IsReady: true })
+                return _faults.CorruptDisks.IsComplete()
+                    && _cluster.Nodes.TrueForAll(node => node.Node is { IsReady: true })
                     && Enumerable.Range(0, Plan.Shards).All(HasAllVoters);
             },
-            "every node is a voter of every shard, may vote, is ready, and has read all corrupted data");
+            "every node is a voter of every shard, may vote, is ready, and has read all corrupted data"
+        );
         Times.FullRecoveryMs.Add((Now - since) / 1000);
         _faults.ClearCorruption();
         _cluster.RunUntil(() => _clients.TrueForAll(client => client.IsIdle), "every call completes", 25_000, 20);
         RequireEventually(
-            () => Enumerable.Range(0, Plan.Shards).All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MaxBehindMs),
-            "cluster time is accurate");
+            () =>
+                Enumerable
+                    .Range(0, Plan.Shards)
+                    .All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MaxBehindMs),
+            "cluster time is accurate"
+        );
         _end.HealedMs = _cluster.Clock.WallUnixMs;
         _end.ProbeEveryNode();
         _end.LiftLimits();
@@ -260,8 +279,11 @@ internal sealed partial class SeedRun : IDisposable
     private static long BehindMs(SimulatedNode leader, int shard) =>
         leader.Clock.TrueUnixMs - leader.Node!.Parts.Replica.Shards[shard].Clock.NowMs;
 
-    private bool HasAllVoters(int shard) => _cluster.Nodes.TrueForAll(node =>
-        node.Node!.Parts.Replica.Shards[shard].Raft is { CanVote: true, Membership: { IsJoint: false } membership }
-        && _cluster.Nodes.TrueForAll(each =>
-            membership.IsVoter(each.Id) && membership.Contains(each.Id, each.Node!.Parts.Shared.Incarnation)));
+    private bool HasAllVoters(int shard) =>
+        _cluster.Nodes.TrueForAll(node =>
+            node.Node!.Parts.Replica.Shards[shard].Raft is { CanVote: true, Membership: { IsJoint: false } membership }
+            && _cluster.Nodes.TrueForAll(each =>
+                membership.IsVoter(each.Id) && membership.Contains(each.Id, each.Node!.Parts.Shared.Incarnation)
+            )
+        );
 }

@@ -18,12 +18,14 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         for (int number = 0; weights > 0; number++)
         {
             _atMs += 1 + times.NextBelow(2 * plan.FaultGapMs);
-            if (_atMs >= plan.DurationMs) break;
+            if (_atMs >= plan.DurationMs)
+                break;
             _random = streams.Open("fault", number);
             Add(PickPattern(weights));
         }
 
-        if (plan.SpoilsState) AddStateCorruption();
+        if (plan.SpoilsState)
+            AddStateCorruption();
 
         // Sequences of events overlap, so sort by time. Events with equal times stay in generation order.
         return new FaultSchedule([.. _events.OrderBy(fault => fault.AtMs)]);
@@ -58,15 +60,23 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                 FaultTarget wiped = FaultTarget.Node(1 + (int)Below(plan.Nodes));
                 long emptyMs = 1 + Below(3_000);
                 // A wipe is rejected while the other nodes lack committed entries, so schedule several attempts.
-                for (int attempt = 0; attempt < 4; attempt++) Add(FaultKind.Wipe, wiped, emptyMs, afterMs: attempt * 120);
+                for (int attempt = 0; attempt < 4; attempt++)
+                    Add(FaultKind.Wipe, wiped, emptyMs, afterMs: attempt * 120);
                 break;
             case FaultPattern.Clog:
                 AddPair(FaultKind.Clog, CutMs());
                 break;
             case FaultPattern.HandOver:
                 int shard = (int)Below(plan.Shards);
-                _events.Add(new FaultEvent(
-                    _atMs, FaultKind.HandOver, FaultTarget.LeaderOf(shard), FaultTarget.Node(1 + (int)Below(plan.Nodes)), Amount: shard));
+                _events.Add(
+                    new FaultEvent(
+                        _atMs,
+                        FaultKind.HandOver,
+                        FaultTarget.LeaderOf(shard),
+                        FaultTarget.Node(1 + (int)Below(plan.Nodes)),
+                        Amount: shard
+                    )
+                );
                 break;
             default:
                 AddMachineFault(pattern);
@@ -104,7 +114,10 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                 Add(FaultKind.SlowDisk, Pick(), 500 + Below(10_000), amount: 200 + Below(OneIn(4) ? 100_000 : 10_000));
                 break;
             case FaultPattern.DiskError:
-                FaultKind error = OneIn(3) ? FaultKind.FailSync : OneIn(2) ? FaultKind.FailWrite : FaultKind.FailRead;
+                FaultKind error =
+                    OneIn(3) ? FaultKind.FailSync
+                    : OneIn(2) ? FaultKind.FailWrite
+                    : FaultKind.FailRead;
                 Add(error, Pick(), DownMs(), amount: 1 + Below(error == FaultKind.FailRead ? 5 : 60));
                 break;
             case FaultPattern.RareDiskError:
@@ -149,13 +162,16 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                 break;
             case FaultPattern.PowerRound:
                 long gapMs = 1 + Below(400);
-                for (int i = 0; i < plan.Nodes; i++) AddPowerLoss(FaultTarget.Node(i + 1), afterMs: i * gapMs);
+                for (int i = 0; i < plan.Nodes; i++)
+                    AddPowerLoss(FaultTarget.Node(i + 1), afterMs: i * gapMs);
                 break;
             case FaultPattern.AllCrash:
                 for (int i = 0; i < plan.Nodes; i++)
                 {
-                    if (OneIn(3)) Add(FaultKind.Die, FaultTarget.Node(i + 1), DownMs());
-                    else AddPowerLoss(FaultTarget.Node(i + 1));
+                    if (OneIn(3))
+                        Add(FaultKind.Die, FaultTarget.Node(i + 1), DownMs());
+                    else
+                        AddPowerLoss(FaultTarget.Node(i + 1));
                 }
 
                 break;
@@ -173,7 +189,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             case FaultPattern.SlowApplies:
                 long slowMs = 500 + Below(8_000);
                 long sliceUs = 1_000 + Below(OneIn(4) ? 200_000 : 20_000);
-                for (int i = 0; i < plan.Nodes; i++) Add(FaultKind.SlowApply, FaultTarget.Node(i + 1), slowMs, amount: sliceUs);
+                for (int i = 0; i < plan.Nodes; i++)
+                    Add(FaultKind.SlowApply, FaultTarget.Node(i + 1), slowMs, amount: sliceUs);
                 break;
             case FaultPattern.DriftClock:
                 bool all = OneIn(3);
@@ -235,7 +252,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         // The first attempt often fails because the node's newest entries are still in flight.
         for (int attempt = 0; attempt < 4; attempt++)
             Add(kind, node, DownMs(), kind == FaultKind.DamageCheckpoint ? Below(plan.Shards) : 0, afterMs: attempt * 37);
-        if (!OneIn(4)) Add(OneIn(2) ? FaultKind.Die : FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: 150 + Below(400));
+        if (!OneIn(4))
+            Add(OneIn(2) ? FaultKind.Die : FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: 150 + Below(400));
     }
 
     /// <summary>
@@ -252,8 +270,10 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         // revealed while the other nodes are down.
         const long TriesMs = 3_000;
         long shownMs = TriesMs + Below(2_000);
-        for (long afterMs = 0; afterMs < TriesMs; afterMs += 150) Add(FaultKind.SpoilState, FaultTarget.Node(victim), shownMs, shard, afterMs: afterMs);
-        if (OneIn(4)) return;
+        for (long afterMs = 0; afterMs < TriesMs; afterMs += 150)
+            Add(FaultKind.SpoilState, FaultTarget.Node(victim), shownMs, shard, afterMs: afterMs);
+        if (OneIn(4))
+            return;
         for (int i = 1; i <= plan.Nodes / 2; i++)
             Add(FaultKind.Die, FaultTarget.Node(((victim - 1 + i) % plan.Nodes) + 1), 36_000 + Below(12_000), afterMs: TriesMs);
     }
@@ -263,7 +283,12 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     {
         FaultKind[] kinds =
         [
-            FaultKind.FailCreate, FaultKind.FailAllocate, FaultKind.FailSetLength, FaultKind.FailRename, FaultKind.FailDelete, FaultKind.FailSyncDirectory,
+            FaultKind.FailCreate,
+            FaultKind.FailAllocate,
+            FaultKind.FailSetLength,
+            FaultKind.FailRename,
+            FaultKind.FailDelete,
+            FaultKind.FailSyncDirectory,
         ];
         FaultTarget node = FaultTarget.Node(1 + (int)Below(plan.Nodes));
         FaultKind kind = kinds[(int)Below(kinds.Length)];
@@ -288,12 +313,24 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         FaultTarget node = FaultTarget.Node(1 + (int)Below(plan.Nodes));
         long backMs = 200 + Below(6_000);
         long autoPromote = Below(2);
-        for (int attempt = 0; attempt < 2; attempt++) Change(FaultKind.RemoveMember, 0, attempt * 150);
-        for (int attempt = 0; attempt < 4; attempt++) Change(FaultKind.AddLearner, autoPromote, backMs + (attempt * 300));
-        for (int attempt = 0; autoPromote == 0 && attempt < 4; attempt++) Change(FaultKind.PromoteLearner, 0, backMs + 200 + (attempt * 300));
+        for (int attempt = 0; attempt < 2; attempt++)
+            Change(FaultKind.RemoveMember, 0, attempt * 150);
+        for (int attempt = 0; attempt < 4; attempt++)
+            Change(FaultKind.AddLearner, autoPromote, backMs + (attempt * 300));
+        for (int attempt = 0; autoPromote == 0 && attempt < 4; attempt++)
+            Change(FaultKind.PromoteLearner, 0, backMs + 200 + (attempt * 300));
 
-        void Change(FaultKind kind, long more, long afterMs) => _events.Add(
-            new FaultEvent(_atMs + afterMs, kind, FaultTarget.LeaderOf(shard), node, Amount: (2 * shard) + more, Salt: _random.NextUInt64()));
+        void Change(FaultKind kind, long more, long afterMs) =>
+            _events.Add(
+                new FaultEvent(
+                    _atMs + afterMs,
+                    kind,
+                    FaultTarget.LeaderOf(shard),
+                    node,
+                    Amount: (2 * shard) + more,
+                    Salt: _random.NextUInt64()
+                )
+            );
     }
 
     /// <summary>The node's peers either see their connections close or notice nothing.</summary>
@@ -322,7 +359,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                     _ when oneWay => b != (a + 1) % n,
                     _ => apart > n / 4,
                 };
-                if (cut && from != to) links |= 1L << ((from * NetworkFaults.Width) + to);
+                if (cut && from != to)
+                    links |= 1L << ((from * NetworkFaults.Width) + to);
             }
         }
 
@@ -342,7 +380,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     {
         FaultTarget one = Pick();
         FaultTarget other = FaultTarget.Node(1 + (int)Below(plan.Nodes));
-        if (!one.IsLeader && one.Number == other.Number) other = FaultTarget.Node((one.Number % plan.Nodes) + 1);
+        if (!one.IsLeader && one.Number == other.Number)
+            other = FaultTarget.Node((one.Number % plan.Nodes) + 1);
         _events.Add(new FaultEvent(_atMs, kind, one, other, durationMs, amount, _random.NextUInt64()));
     }
 
@@ -354,7 +393,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         long at = Below(weights);
         foreach ((FaultPattern pattern, int weight) in plan.Weights)
         {
-            if (at < weight) return pattern;
+            if (at < weight)
+                return pattern;
             at -= weight;
         }
 

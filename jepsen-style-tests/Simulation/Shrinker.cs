@@ -14,8 +14,8 @@ internal static class Shrinker
         FewerEvents(run).Concat(SmallerShape(run)).Concat(LessLoad(run)).Concat(ShorterEvents(run));
 
     /// <summary>
-    /// Returns the smallest failing run found within <paramref name="maxRuns"/> attempts. <paramref name="failsTheSameWay"/> returns
-    /// whether a run violates the same property.
+    /// Returns the smallest failing run found within <paramref name="maxRuns"/> attempts. <paramref name="failsTheSameWay"/>
+    /// returns whether a run violates the same property.
     /// </summary>
     public static (RunCase Smallest, int Runs) Reduce(RunCase failing, Func<RunCase, bool> failsTheSameWay, int maxRuns)
     {
@@ -26,14 +26,17 @@ internal static class Shrinker
             RunCase? next = null;
             foreach (RunCase candidate in Smaller(smallest))
             {
-                if (runs == maxRuns) break;
+                if (runs == maxRuns)
+                    break;
                 runs++;
-                if (!failsTheSameWay(candidate)) continue;
+                if (!failsTheSameWay(candidate))
+                    continue;
                 next = candidate;
                 break;
             }
 
-            if (next is null) break;
+            if (next is null)
+                break;
             smallest = next;
         }
 
@@ -49,7 +52,10 @@ internal static class Shrinker
             for (int end = count; end > 0; end -= size)
             {
                 HashSet<int> indexes = [.. Enumerable.Range(Math.Max(0, end - size), Math.Min(size, end))];
-                yield return run with { Schedule = run.Schedule.Without(indexes) };
+                yield return run with
+                {
+                    Schedule = run.Schedule.Without(indexes),
+                };
             }
         }
     }
@@ -60,31 +66,69 @@ internal static class Shrinker
         long lastMs = run.Schedule.Events.Count == 0 ? 0 : run.Schedule.Events.Max(fault => fault.AtMs + fault.DurationMs);
         foreach (long durationMs in (long[])[plan.DurationMs / 2, lastMs + 1_000, plan.DurationMs * 9 / 10])
         {
-            if (durationMs < plan.DurationMs && durationMs >= 500) yield return run with { Plan = plan with { DurationMs = durationMs } };
+            if (durationMs < plan.DurationMs && durationMs >= 500)
+                yield return run with
+                {
+                    Plan = plan with { DurationMs = durationMs },
+                };
         }
 
-        if (plan.Shards > 1) yield return WithOneShard(run);
+        if (plan.Shards > 1)
+            yield return WithOneShard(run);
         if (plan.Nodes > 3)
         {
             yield return WithThreeNodes(run);
             yield return WithThreeNodes(run with { Schedule = new FaultSchedule([.. run.Schedule.Events.Select(ToFirstThree)]) });
         }
 
-        if (plan.HealsMajorityFirst) yield return run with { Plan = plan with { HealsMajorityFirst = false } };
-        foreach (NetworkConditions network in Calmer(plan.Weather)) yield return run with { Plan = plan with { Weather = network } };
+        if (plan.HealsMajorityFirst)
+            yield return run with
+            {
+                Plan = plan with { HealsMajorityFirst = false },
+            };
+        foreach (NetworkConditions network in Calmer(plan.Weather))
+            yield return run with
+            {
+                Plan = plan with { Weather = network },
+            };
     }
 
     private static IEnumerable<NetworkConditions> Calmer(NetworkConditions network)
     {
         var calm = new NetworkConditions();
-        if (network == calm) yield break;
+        if (network == calm)
+            yield break;
         yield return calm;
-        if (network.LossPercent > 0) yield return network with { LossPercent = 0 };
-        if (network.ReplayPercent > 0) yield return network with { ReplayPercent = 0 };
-        if (network.OvertakenPercent > 0) yield return network with { OvertakenPercent = 0 };
-        if (network.LatePerMille > 0) yield return network with { LatePerMille = 0 };
-        if (network.SplitPercent > 0) yield return network with { SplitPercent = 0 };
-        if (network.BytesPerMs > 0) yield return network with { BytesPerMs = 0 };
+        if (network.LossPercent > 0)
+            yield return network with
+            {
+                LossPercent = 0,
+            };
+        if (network.ReplayPercent > 0)
+            yield return network with
+            {
+                ReplayPercent = 0,
+            };
+        if (network.OvertakenPercent > 0)
+            yield return network with
+            {
+                OvertakenPercent = 0,
+            };
+        if (network.LatePerMille > 0)
+            yield return network with
+            {
+                LatePerMille = 0,
+            };
+        if (network.SplitPercent > 0)
+            yield return network with
+            {
+                SplitPercent = 0,
+            };
+        if (network.BytesPerMs > 0)
+            yield return network with
+            {
+                BytesPerMs = 0,
+            };
     }
 
     private static IEnumerable<RunCase> LessLoad(RunCase run)
@@ -92,16 +136,42 @@ internal static class Shrinker
         Workload load = run.Workload;
         if (load.Clients > 1)
         {
-            yield return run with { Workload = load with { Clients = 1 } };
-            yield return run with { Workload = load with { Clients = load.Clients / 2 } };
-            yield return run with { Workload = load with { Clients = load.Clients - 1 } };
+            yield return run with
+            {
+                Workload = load with { Clients = 1 },
+            };
+            yield return run with
+            {
+                Workload = load with { Clients = load.Clients / 2 },
+            };
+            yield return run with
+            {
+                Workload = load with { Clients = load.Clients - 1 },
+            };
         }
 
-        if (load.Burst is not null) yield return run with { Workload = load with { Burst = null } };
-        if (load.Queues > 1) yield return run with { Workload = load with { Queues = 1 } };
-        if (load.BigPercent > 0) yield return run with { Workload = load with { BigPercent = 0 } };
-        foreach (RunCase fewer in FewerSteps(run)) yield return fewer;
-        if (load.ThinkMs < 1_000) yield return run with { Workload = load with { ThinkMs = load.ThinkMs * 2 } };
+        if (load.Burst is not null)
+            yield return run with
+            {
+                Workload = load with { Burst = null },
+            };
+        if (load.Queues > 1)
+            yield return run with
+            {
+                Workload = load with { Queues = 1 },
+            };
+        if (load.BigPercent > 0)
+            yield return run with
+            {
+                Workload = load with { BigPercent = 0 },
+            };
+        foreach (RunCase fewer in FewerSteps(run))
+            yield return fewer;
+        if (load.ThinkMs < 1_000)
+            yield return run with
+            {
+                Workload = load with { ThinkMs = load.ThinkMs * 2 },
+            };
     }
 
     private static IEnumerable<RunCase> FewerSteps(RunCase run)
@@ -113,7 +183,10 @@ internal static class Shrinker
             for (int end = numbers.Count; end > 0; end -= size)
             {
                 IEnumerable<int> some = numbers.Skip(Math.Max(0, end - size)).Take(Math.Min(size, end));
-                yield return run with { Workload = load with { LeftOut = [.. load.LeftOut, .. some] } };
+                yield return run with
+                {
+                    Workload = load with { LeftOut = [.. load.LeftOut, .. some] },
+                };
             }
         }
     }
@@ -123,28 +196,40 @@ internal static class Shrinker
         for (int i = 0; i < run.Schedule.Events.Count; i++)
         {
             FaultEvent fault = run.Schedule.Events[i];
-            if (fault.DurationMs >= 100) yield return Replaced(run, i, fault with { DurationMs = fault.DurationMs / 2 });
+            if (fault.DurationMs >= 100)
+                yield return Replaced(run, i, fault with { DurationMs = fault.DurationMs / 2 });
         }
     }
 
-    private static RunCase WithOneShard(RunCase run) => run with
-    {
-        Plan = run.Plan with { Shards = 1 },
-        Workload = run.Workload with { Shards = 1 },
-        Schedule = new FaultSchedule([.. run.Schedule.Events.Select(fault => fault with { Node = First(fault.Node), Other = First(fault.Other) })]),
-    };
+    private static RunCase WithOneShard(RunCase run) =>
+        run with
+        {
+            Plan = run.Plan with { Shards = 1 },
+            Workload = run.Workload with { Shards = 1 },
+            Schedule = new FaultSchedule([
+                .. run.Schedule.Events.Select(fault => fault with { Node = First(fault.Node), Other = First(fault.Other) }),
+            ]),
+        };
 
     private static FaultTarget First(FaultTarget target) => target.IsLeader ? FaultTarget.LeaderOf(0) : target;
 
     /// <summary>Drops the events that target removed nodes.</summary>
-    private static RunCase WithThreeNodes(RunCase run) => run with
-    {
-        Plan = run.Plan with { Nodes = 3, WrongClocks = [.. run.Plan.WrongClocks.Where(number => number <= 3).Take(1)] },
-        Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsAllowed(run, fault))]),
-    };
+    private static RunCase WithThreeNodes(RunCase run) =>
+        run with
+        {
+            Plan = run.Plan with { Nodes = 3, WrongClocks = [.. run.Plan.WrongClocks.Where(number => number <= 3).Take(1)] },
+            Schedule = new FaultSchedule([
+                .. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsAllowed(run, fault)),
+            ]),
+        };
 
     /// <summary>Redirects a fault on a removed node to one of the first three nodes.</summary>
-    private static FaultEvent ToFirstThree(FaultEvent fault) => fault with { Node = OfFirstThree(fault.Node), Other = OfFirstThree(fault.Other) };
+    private static FaultEvent ToFirstThree(FaultEvent fault) =>
+        fault with
+        {
+            Node = OfFirstThree(fault.Node),
+            Other = OfFirstThree(fault.Other),
+        };
 
     private static FaultTarget OfFirstThree(FaultTarget target) => Exists(target) ? target : FaultTarget.Node(target.Number - 3);
 
@@ -152,7 +237,9 @@ internal static class Shrinker
 
     /// <summary>Only one of three wall clocks may be ahead.</summary>
     private static bool IsAllowed(RunCase run, FaultEvent fault) =>
-        fault.Kind != FaultKind.JumpWall || fault.Amount <= 0 || fault.Node.Number == run.Plan.WrongClocks.FirstOrDefault(number => number <= 3);
+        fault.Kind != FaultKind.JumpWall
+        || fault.Amount <= 0
+        || fault.Node.Number == run.Plan.WrongClocks.FirstOrDefault(number => number <= 3);
 
     private static RunCase Replaced(RunCase run, int index, FaultEvent fault)
     {

@@ -9,7 +9,13 @@ namespace RaftQueue.Simulation;
 /// call after every simulation step, so that the history records responses in the order they were observed.
 /// </summary>
 internal sealed class SimulatedClient(
-    SimulatedCluster cluster, Workload workload, IEnumerable<ClientStep> steps, History history, ClientShared shared, int number)
+    SimulatedCluster cluster,
+    Workload workload,
+    IEnumerable<ClientStep> steps,
+    History history,
+    ClientShared shared,
+    int number
+)
 {
     private const long TimeoutMicroseconds = 20_000_000;
     private const long NoNodeMicroseconds = 50_000;
@@ -22,7 +28,10 @@ internal sealed class SimulatedClient(
     private long _givesUpAt;
     private int _breaksSeen;
 
-    public long NextMicroseconds => _call is not null ? _givesUpAt : _steps.Count > 0 ? Math.Max(0, _nextAt) : long.MaxValue;
+    public long NextMicroseconds =>
+        _call is not null ? _givesUpAt
+        : _steps.Count > 0 ? Math.Max(0, _nextAt)
+        : long.MaxValue;
 
     public bool IsIdle => _call is null;
 
@@ -31,29 +40,39 @@ internal sealed class SimulatedClient(
     /// <summary>Records the outcome of the current call, if it has ended.</summary>
     public void Poll()
     {
-        if (_call is null) return;
+        if (_call is null)
+            return;
         SimulatedNode? target = FindNode(_call.Node);
         bool nodeGone = target is null || target.ClientBreaks != _breaksSeen;
         // A response that cannot be delivered waits in the node's socket.
-        if (_call.IsCompleted && !nodeGone && target!.IsCutFromClients && Now < _givesUpAt) return;
+        if (_call.IsCompleted && !nodeGone && target!.IsCutFromClients && Now < _givesUpAt)
+            return;
         bool reached = _call.IsCompleted && (target is null || (target.ClientBreaks == _breaksSeen && !target.IsCutFromClients));
-        if (reached) _call.RecordResponse();
-        else if (nodeGone || Now >= _givesUpAt) _call.Disconnect();
-        else return;
+        if (reached)
+            _call.RecordResponse();
+        else if (nodeGone || Now >= _givesUpAt)
+            _call.Disconnect();
+        else
+            return;
         ClientCall call = _call;
         _call = null;
         history.Returned(call.Operation);
-        foreach (Operation row in call.Operation.Rows) history.Returned(row);
-        if (call.Operation.End == OperationEnd.Applied) shared.Learn(call.Operation, _random);
-        else if (call.Operation.End == OperationEnd.Info) shared.MarkLost(call.Operation);
+        foreach (Operation row in call.Operation.Rows)
+            history.Returned(row);
+        if (call.Operation.End == OperationEnd.Applied)
+            shared.Learn(call.Operation, _random);
+        else if (call.Operation.End == OperationEnd.Info)
+            shared.MarkLost(call.Operation);
         Think();
     }
 
     /// <summary>Starts the next call if it is due.</summary>
     public void Act()
     {
-        if (_nextAt < 0) Think();
-        if (_call is not null || _steps.Count == 0 || Now < _nextAt) return;
+        if (_nextAt < 0)
+            Think();
+        if (_call is not null || _steps.Count == 0 || Now < _nextAt)
+            return;
         List<SimulatedNode> running = cluster.Nodes.FindAll(node => node is { IsRunning: true, IsCutFromClients: false });
         if (running.Count == 0)
         {
@@ -85,7 +104,8 @@ internal sealed class SimulatedClient(
     {
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            if (node.Node == process) return node;
+            if (node.Node == process)
+                return node;
         }
 
         return null;

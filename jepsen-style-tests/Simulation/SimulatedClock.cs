@@ -40,13 +40,17 @@ internal sealed class SimulatedClock(FakeClock shared) : IClock
 
     /// <summary>Converts a true monotonic time to this clock's time.</summary>
     public long ToOwn(long trueMicroseconds) =>
-        trueMicroseconds > long.MaxValue / 4 ? trueMicroseconds : _ownBase + Scaled(trueMicroseconds - _trueBase, Million + DriftPpm, Million);
+        trueMicroseconds > long.MaxValue / 4
+            ? trueMicroseconds
+            : _ownBase + Scaled(trueMicroseconds - _trueBase, Million + DriftPpm, Million);
 
     /// <summary>
     /// Returns the earliest true time at which this clock reaches the given time. Values that mean "never" are unchanged.
     /// </summary>
     public long ToTrue(long ownMicroseconds) =>
-        ownMicroseconds > long.MaxValue / 4 ? ownMicroseconds : _trueBase + -Scaled(_ownBase - ownMicroseconds, Million, Million + DriftPpm);
+        ownMicroseconds > long.MaxValue / 4
+            ? ownMicroseconds
+            : _trueBase + -Scaled(_ownBase - ownMicroseconds, Million, Million + DriftPpm);
 
     /// <summary>Scales a value, rounding down.</summary>
     private static long Scaled(long value, long by, long over) =>

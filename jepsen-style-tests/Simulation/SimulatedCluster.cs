@@ -28,7 +28,8 @@ internal sealed class SimulatedCluster : IDisposable
         _streams = new RandomStreams(seed);
         _guard = new LivelockGuard(Clock);
         Network = new SimulatedNetwork(Clock, _streams, _guard) { PausedUntil = id => this[id.Value].PausedUntilMicroseconds };
-        for (int i = 1; i <= nodes; i++) Nodes.Add(new SimulatedNode(new NodeId(i), new FakeDisk(_streams.SeedOf("disk", i)), Clock));
+        for (int i = 1; i <= nodes; i++)
+            Nodes.Add(new SimulatedNode(new NodeId(i), new FakeDisk(_streams.SeedOf("disk", i)), Clock));
     }
 
     public FakeClock Clock { get; } = new();
@@ -66,7 +67,8 @@ internal sealed class SimulatedCluster : IDisposable
 
     public void StartAll()
     {
-        foreach (SimulatedNode node in Nodes) Start(node);
+        foreach (SimulatedNode node in Nodes)
+            Start(node);
     }
 
     public void Start(SimulatedNode node)
@@ -85,7 +87,8 @@ internal sealed class SimulatedCluster : IDisposable
                 SimulatedPeer peer = Network.Join(node.Id, source);
                 return new NodePeers(peer, peer);
             },
-            InlineCompletions: true);
+            InlineCompletions: true
+        );
         node.Loops = loops;
         long syncErrors = node.Disk.SyncErrors;
         node.Node = Node.Start(options, environment);
@@ -94,7 +97,8 @@ internal sealed class SimulatedCluster : IDisposable
         NodeShared shared = node.Node.Parts.Shared;
         loops.StallChanged = (name, isStalled) =>
         {
-            if (name == Loop.Apply) shared.ApplyBusySinceMicroseconds = isStalled ? node.Clock.MonotonicMicroseconds : 0;
+            if (name == Loop.Apply)
+                shared.ApplyBusySinceMicroseconds = isStalled ? node.Clock.MonotonicMicroseconds : 0;
         };
     }
 
@@ -110,8 +114,10 @@ internal sealed class SimulatedCluster : IDisposable
     public void Crash(SimulatedNode node, CrashMode mode, SplitMix64? random = null, bool silently = false)
     {
         Timeline.Add(node.Id.Value, $"crashes ({mode})");
-        if (silently) Network.Vanish(node.Id);
-        else Network.Leave(node.Id);
+        if (silently)
+            Network.Vanish(node.Id);
+        else
+            Network.Leave(node.Id);
         ReleaseProcess(node);
         node.Disk.Crash(mode, random);
     }
@@ -131,11 +137,15 @@ internal sealed class SimulatedCluster : IDisposable
         {
             if (Clock.MonotonicMicroseconds >= Math.Min(pollAt, end))
             {
-                if (done()) return;
+                if (done())
+                    return;
                 pollAt = Clock.MonotonicMicroseconds + (everyMs * 1000);
             }
 
-            Require.That(Clock.MonotonicMicroseconds < end, $"P11: not within {ms} ms of virtual time: {what}{(OmitsTimelineFromErrors ? "" : $"\n{History}")}");
+            Require.That(
+                Clock.MonotonicMicroseconds < end,
+                $"P11: not within {ms} ms of virtual time: {what}{(OmitsTimelineFromErrors ? "" : $"\n{History}")}"
+            );
 
             // Stop at the next poll: if all nodes are down, nothing happens until the condition restarts them.
             Step(everyMs > 0 ? Math.Min(pollAt, end) : end);
@@ -145,7 +155,8 @@ internal sealed class SimulatedCluster : IDisposable
     public void RunFor(long ms)
     {
         long end = Clock.MonotonicMicroseconds + (ms * 1000);
-        while (Clock.MonotonicMicroseconds < end) Step(end);
+        while (Clock.MonotonicMicroseconds < end)
+            Step(end);
     }
 
     public T Await<T>(ValueTask<T> task, string what, long ms = 30_000)
@@ -155,9 +166,13 @@ internal sealed class SimulatedCluster : IDisposable
         return waiting.GetAwaiter().GetResult();
     }
 
-    public SimulatedNode? Leader(int shard = 0) => Nodes.Find(node =>
-        node.IsRunning && node.Node!.Status().Shards[shard] is { Role: "leader" } status && status.Leader == node.Id
-        && Nodes.Count(other => other.IsRunning && other.Node!.Status().Shards[shard].Leader == node.Id) > Nodes.Count / 2);
+    public SimulatedNode? Leader(int shard = 0) =>
+        Nodes.Find(node =>
+            node.IsRunning
+            && node.Node!.Status().Shards[shard] is { Role: "leader" } status
+            && status.Leader == node.Id
+            && Nodes.Count(other => other.IsRunning && other.Node!.Status().Shards[shard].Leader == node.Id) > Nodes.Count / 2
+        );
 
     public SimulatedNode AwaitLeader(int shard = 0)
     {
@@ -171,14 +186,23 @@ internal sealed class SimulatedCluster : IDisposable
         RunUntil(
             () =>
             {
-                List<ShardStatus> states = [.. Nodes.Where(node => node.IsRunning).Select(node => node.Node!.Status().Shards[shard])];
-                return states.TrueForAll(state => state.AppliedIndex == states[0].AppliedIndex && state.AppliedIndex == state.LastIndex
-                    && state.HashIndex == state.AppliedIndex);
+                List<ShardStatus> states =
+                [
+                    .. Nodes.Where(node => node.IsRunning).Select(node => node.Node!.Status().Shards[shard]),
+                ];
+                return states.TrueForAll(state =>
+                    state.AppliedIndex == states[0].AppliedIndex
+                    && state.AppliedIndex == state.LastIndex
+                    && state.HashIndex == state.AppliedIndex
+                );
             },
-            "all nodes reach the same index");
+            "all nodes reach the same index"
+        );
         Require.That(
-            Nodes.Where(node => node.IsRunning).Select(node => node.Node!.Status().Shards[shard].StateHash).Distinct().Count() == 1,
-            "P10: nodes at the same index have the same state hash");
+            Nodes.Where(node => node.IsRunning).Select(node => node.Node!.Status().Shards[shard].StateHash).Distinct().Count()
+                == 1,
+            "P10: nodes at the same index have the same state hash"
+        );
     }
 
     public CommandOutcome Enqueue(SimulatedNode at, string queue, string payload) =>
@@ -192,7 +216,14 @@ internal sealed class SimulatedCluster : IDisposable
     }
 
     public ValueTask<CommandOutcome> LeaseAsync(
-        SimulatedNode at, string queue, int maxJobs, long waitMs, long leaseMs = 60_000, long pullAheadMs = 0, CancellationToken gone = default)
+        SimulatedNode at,
+        string queue,
+        int maxJobs,
+        long waitMs,
+        long leaseMs = 60_000,
+        long pullAheadMs = 0,
+        CancellationToken gone = default
+    )
     {
         byte[] name = System.Text.Encoding.UTF8.GetBytes(queue);
         byte[] body = TestCommands.Lease(name, maxJobs, leaseMs, pullAheadMs: pullAheadMs);
@@ -210,7 +241,8 @@ internal sealed class SimulatedCluster : IDisposable
         if (!RunDue())
         {
             long next = Math.Min(end, Network.NextDueMicroseconds);
-            foreach (SimulatedNode node in Nodes) next = Math.Min(next, node.NextDueMicroseconds);
+            foreach (SimulatedNode node in Nodes)
+                next = Math.Min(next, node.NextDueMicroseconds);
             Clock.AdvanceTo(Math.Max(next, Clock.MonotonicMicroseconds + 1));
             RunDue();
         }
@@ -225,8 +257,10 @@ internal sealed class SimulatedCluster : IDisposable
         node.Node = null;
         node.Loops = null;
         // A process that died in the middle of a slice may still have pages pinned, so its memory is left to the finalizer.
-        if (gone is null || _diedInSlice.Remove(node.Id)) return;
-        foreach (ShardApply shard in gone.Parts.Applies) shard.State.Pages.Dispose();
+        if (gone is null || _diedInSlice.Remove(node.Id))
+            return;
+        foreach (ShardApply shard in gone.Parts.Applies)
+            shard.State.Pages.Dispose();
     }
 
     public void AddToTimeline(string line) => Timeline.Add(0, line);
@@ -240,25 +274,32 @@ internal sealed class SimulatedCluster : IDisposable
         }
     }
 
-    private NodeOptions OptionsOf(SimulatedNode node) => _configure(new NodeOptions
-    {
-        ClusterId = "test",
-        NodeId = node.Id,
-        DataDirectory = "/data",
-        PeerListen = "127.0.0.1:1",
-        HttpAdvertised = $"http://node{node.Id}:8080",
-        Members = [.. Nodes.Select(each => new MemberOptions(each.Id, $"node{each.Id}:9090", $"http://node{each.Id}:8080"))],
-        Shards = _shards,
-        WalSegmentBytes = 1024 * 1024,
-        ResidentPagesPerShard = 24,
-    });
+    private NodeOptions OptionsOf(SimulatedNode node) =>
+        _configure(
+            new NodeOptions
+            {
+                ClusterId = "test",
+                NodeId = node.Id,
+                DataDirectory = "/data",
+                PeerListen = "127.0.0.1:1",
+                HttpAdvertised = $"http://node{node.Id}:8080",
+                Members =
+                [
+                    .. Nodes.Select(each => new MemberOptions(each.Id, $"node{each.Id}:9090", $"http://node{each.Id}:8080")),
+                ],
+                Shards = _shards,
+                WalSegmentBytes = 1024 * 1024,
+                ResidentPagesPerShard = 24,
+            }
+        );
 
     private bool RunDue()
     {
         bool worked = false;
         foreach (SimulatedNode node in Nodes)
         {
-            if (!node.IsPaused) worked |= RunDue(node);
+            if (!node.IsPaused)
+                worked |= RunDue(node);
         }
 
         return Network.RunDue() | worked;
@@ -281,7 +322,8 @@ internal sealed class SimulatedCluster : IDisposable
             while (node.Loops?.RunSlice() == true)
             {
                 worked = true;
-                if (node.Disk == disk) RequireNoSyncErrors(node, syncErrors);
+                if (node.Disk == disk)
+                    RequireNoSyncErrors(node, syncErrors);
                 _guard.RecordEvent(node.LastLoop);
             }
         }
@@ -289,7 +331,8 @@ internal sealed class SimulatedCluster : IDisposable
         {
             worked = true;
             _diedInSlice.Add(node.Id);
-            if (!NodeFailed(node, exception)) throw;
+            if (!NodeFailed(node, exception))
+                throw;
         }
 
         return worked;

@@ -9,8 +9,7 @@ internal sealed class SimulatedConnection : IDisposable
     private readonly SimulatedStream _fromFirst;
     private readonly SimulatedStream _fromSecond;
 
-    public SimulatedConnection(
-        NetworkPath forward, NetworkPath back, Handshake first, Handshake second, TransportOptions options)
+    public SimulatedConnection(NetworkPath forward, NetworkPath back, Handshake first, Handshake second, TransportOptions options)
     {
         _fromFirst = new SimulatedStream(this, forward, first, second, options);
         _fromSecond = new SimulatedStream(this, back, second, first, options);

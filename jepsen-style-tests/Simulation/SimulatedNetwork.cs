@@ -89,8 +89,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     public void Leave(NodeId id)
     {
         RequireOwnThread();
-        if (_peers.Remove(id, out SimulatedPeer? gone)) gone.IsGone = true;
-        for (int other = 1; other < MaxNodes; other++) Disconnect(id, new NodeId(other));
+        if (_peers.Remove(id, out SimulatedPeer? gone))
+            gone.IsGone = true;
+        for (int other = 1; other < MaxNodes; other++)
+            Disconnect(id, new NodeId(other));
     }
 
     /// <summary>
@@ -100,13 +102,17 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     public void Vanish(NodeId id)
     {
         RequireOwnThread();
-        if (_peers.Remove(id, out SimulatedPeer? gone)) gone.IsGone = gone.IsSilent = true;
+        if (_peers.Remove(id, out SimulatedPeer? gone))
+            gone.IsGone = gone.IsSilent = true;
         for (int number = 1; number < MaxNodes; number++)
         {
             var other = new NodeId(number);
-            if (Between(id, other) is not { } connection) continue;
-            if (Find(other) is null || connection.DeadEnd is not null) Disconnect(id, other);
-            else connection.DeadEnd = id;
+            if (Between(id, other) is not { } connection)
+                continue;
+            if (Find(other) is null || connection.DeadEnd is not null)
+                Disconnect(id, other);
+            else
+                connection.DeadEnd = id;
         }
     }
 
@@ -137,18 +143,21 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     {
         foreach (NetworkPath? path in _paths)
         {
-            if (path is not null && path.CloggedUntil > Now && !unless(path.From, path.To)) path.CloggedUntil = ManualLoopHost.Forever;
+            if (path is not null && path.CloggedUntil > Now && !unless(path.From, path.To))
+                path.CloggedUntil = ManualLoopHost.Forever;
         }
     }
 
     /// <summary>Ends all cuts and clogs on the paths that match the predicate.</summary>
     public void Heal(Func<NodeId, NodeId, bool>? where = null)
     {
-        foreach ((NodeId from, NodeId to) in Pairs()) Path(from, to);
+        foreach ((NodeId from, NodeId to) in Pairs())
+            Path(from, to);
         foreach (NetworkPath? path in _paths)
         {
             // This includes the paths of nodes that are currently down.
-            if (path is null || (where is not null && !where(path.From, path.To))) continue;
+            if (path is null || (where is not null && !where(path.From, path.To)))
+                continue;
             path.Cuts = 0;
             path.CloggedUntil = Math.Min(path.CloggedUntil, Now);
             path.LosesKind = null;
@@ -173,26 +182,45 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>Signals that the set of peers that a node wants to connect to may have changed.</summary>
     public void WantedPeersChanged() => _mayConnect = true;
 
-    public bool Send(NodeId from, NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> start, ReadOnlyMemory<byte> rest = default)
+    public bool Send(
+        NodeId from,
+        NodeId to,
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> start,
+        ReadOnlyMemory<byte> rest = default
+    )
     {
-        if (Between(from, to) is not { } connection) return false;
+        if (Between(from, to) is not { } connection)
+            return false;
         ReadOnlySpan<byte> whole = rest.IsEmpty ? start : [.. start, .. rest.Span];
         ReadOnlySpan<byte> payload = whole;
         SimulatedStream stream = connection.From(from);
         Sent?.Invoke(from, stream.Sender.Incarnation, kind, urgent, payload);
         NetworkPath path = stream.Path;
-        if (path.IsCut) return true;
+        if (path.IsCut)
+            return true;
         if (Happens(path, path.IsCalm ? 0 : Conditions.LossPercent))
         {
             Effects.Count(NetworkEffect.Lost);
             return true;
         }
 
-        if (path.LosesKind is { } lost && kind == FrameKind.Raft && (payload = Without(lost, payload)).IsEmpty) return true;
+        if (path.LosesKind is { } lost && kind == FrameKind.Raft && (payload = Without(lost, payload)).IsEmpty)
+            return true;
         if (kind == FrameKind.Raft && !path.IsCalm)
         {
             if (Happens(path, Conditions.ReplayPercent))
-                SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(NetworkConditions.MaxReplayMs * (path.Random.NextBelow(4) == 0 ? 1000L : 10L)), NetworkEffect.Doubled);
+                SendLater(
+                    stream,
+                    kind,
+                    shard,
+                    urgent,
+                    payload,
+                    path.Random.NextBelow(NetworkConditions.MaxReplayMs * (path.Random.NextBelow(4) == 0 ? 1000L : 10L)),
+                    NetworkEffect.Doubled
+                );
             if (Happens(path, Conditions.OvertakenPercent))
             {
                 SendLater(stream, kind, shard, urgent, payload, path.Random.NextBelow(20_000), NetworkEffect.Overtaken);
@@ -201,16 +229,19 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
 
         bool isWhole = payload == whole;
-        if (!stream.TryAdd(kind, shard, urgent, isWhole ? start : payload, isWhole ? rest : default)) return false;
+        if (!stream.TryAdd(kind, shard, urgent, isWhole ? start : payload, isWhole ? rest : default))
+            return false;
         path.SentCount++;
-        if (Now >= stream.SendingUntil) Transmit(stream);
+        if (Now >= stream.SendingUntil)
+            Transmit(stream);
         return true;
     }
 
     /// <summary>Runs the events that are due. Returns false if there were none.</summary>
     public bool RunDue()
     {
-        if (_mayConnect) DialMissing();
+        if (_mayConnect)
+            DialMissing();
         bool worked = false;
         while (_queue.TryPeek(out _, out (long At, long Order) next) && next.At <= Now)
         {
@@ -231,7 +262,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>Breaks the connection and drops the data in flight. The nodes reconnect soon unless the path is cut.</summary>
     public void Disconnect(NodeId a, NodeId b)
     {
-        if (Between(a, b) is not { } connection) return;
+        if (Between(a, b) is not { } connection)
+            return;
         Between(a, b) = null;
         connection.Dispose();
         _mayConnect = true;
@@ -239,7 +271,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         Find(b)?.Disconnected(a);
     }
 
-    private ref SimulatedConnection? Between(NodeId a, NodeId b) => ref _connections[Math.Min(a.Value, b.Value), Math.Max(a.Value, b.Value)];
+    private ref SimulatedConnection? Between(NodeId a, NodeId b) =>
+        ref _connections[Math.Min(a.Value, b.Value), Math.Max(a.Value, b.Value)];
 
     private IEnumerable<(NodeId, NodeId)> Pairs() =>
         _peers.Keys.SelectMany(from => _peers.Keys.Where(to => to != from).Select(to => (from, to)));
@@ -256,13 +289,22 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         var messages = new List<Message>();
         Require.That(MessageCodec.TryDecode(payload.ToArray(), messages), "P10: the messages that a node sends can be decoded");
         messages.RemoveAll(message => message.Kind == lost);
-        if (messages.Count == 0) return [];
+        if (messages.Count == 0)
+            return [];
         using var buffer = new PooledBuffer();
         MessageCodec.Encode(messages, buffer);
         return buffer.WrittenSpan.ToArray();
     }
 
-    private void SendLater(SimulatedStream stream, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, long microseconds, NetworkEffect why)
+    private void SendLater(
+        SimulatedStream stream,
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> payload,
+        long microseconds,
+        NetworkEffect why
+    )
     {
         byte[] copy = payload.ToArray();
         long before = stream.Path.SentCount;
@@ -270,25 +312,37 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         {
             // Deliver on a later connection too, as long as both incarnations are unchanged.
             NodeId from = stream.Path.From;
-            if (Between(from, stream.Path.To) is not { } connection) return;
+            if (Between(from, stream.Path.To) is not { } connection)
+                return;
             SimulatedStream current = connection.From(from);
-            bool same = current.Sender.Incarnation == stream.Sender.Incarnation && current.Receiver.Incarnation == stream.Receiver.Incarnation;
-            if (!same || current.Path.IsCut || !current.TryAdd(kind, shard, urgent, copy)) return;
-            if (why != NetworkEffect.Overtaken || current.Path.SentCount > before) Effects.Count(why);
-            if (Now >= current.SendingUntil) Transmit(current);
+            bool same =
+                current.Sender.Incarnation == stream.Sender.Incarnation
+                && current.Receiver.Incarnation == stream.Receiver.Incarnation;
+            if (!same || current.Path.IsCut || !current.TryAdd(kind, shard, urgent, copy))
+                return;
+            if (why != NetworkEffect.Overtaken || current.Path.SentCount > before)
+                Effects.Count(why);
+            if (Now >= current.SendingUntil)
+                Transmit(current);
         });
     }
 
     /// <summary>Sends one chunk, and schedules the next for when this one has left.</summary>
     private void Transmit(SimulatedStream stream)
     {
-        if (!stream.IsOpen || stream.InFlight.Count >= MaxChunksInFlight) return;
+        if (!stream.IsOpen || stream.InFlight.Count >= MaxChunksInFlight)
+            return;
         (byte[] bytes, int length) = stream.TakeChunk();
-        if (length == 0) return;
+        if (length == 0)
+            return;
         NetworkPath path = stream.Path;
         Chunks++;
-        Digest = SplitMix64.Mix(Digest ^ (ulong)Now) + ((ulong)(path.From.Value * 31 + path.To.Value) << 32) + Crc32C.Compute(bytes.AsSpan(0, length));
-        if (Conditions.BytesPerMs > 0) stream.SendingUntil = Now + (length * 1000L / Conditions.BytesPerMs);
+        Digest =
+            SplitMix64.Mix(Digest ^ (ulong)Now)
+            + ((ulong)(path.From.Value * 31 + path.To.Value) << 32)
+            + Crc32C.Compute(bytes.AsSpan(0, length));
+        if (Conditions.BytesPerMs > 0)
+            stream.SendingUntil = Now + (length * 1000L / Conditions.BytesPerMs);
         long arrival = Math.Max(Now, stream.SendingUntil) + MinLatency + path.Random.NextBelow(LatencySpread);
         if (Conditions.LatePerMille > 0 && !path.IsCalm && path.Random.NextBelow(1000) < Conditions.LatePerMille)
         {
@@ -298,8 +352,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
         int first = Happens(path, Conditions.SplitPercent) ? 1 + (int)path.Random.NextBelow(length) : length;
         Travel(stream, new InFlightBytes(bytes, 0, first, length), arrival);
-        if (first < length) Travel(stream, new InFlightBytes(bytes, first, length - first, length), arrival + path.Random.NextBelow(2_000));
-        if (stream.HasWaiting) At(stream.SendingUntil, () => Transmit(stream));
+        if (first < length)
+            Travel(stream, new InFlightBytes(bytes, first, length - first, length), arrival + path.Random.NextBelow(2_000));
+        if (stream.HasWaiting)
+            At(stream.SendingUntil, () => Transmit(stream));
     }
 
     private void Travel(SimulatedStream stream, in InFlightBytes bytes, long arrival)
@@ -315,7 +371,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     private void Arrive(SimulatedStream stream)
     {
         // Data in flight is lost with its connection.
-        if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver) return;
+        if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver)
+            return;
         if (stream.Held > 0)
         {
             stream.Held++;
@@ -334,7 +391,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>Delivers the chunks that were held back, once the clog or pause has ended.</summary>
     private void Release(SimulatedStream stream)
     {
-        if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver) return;
+        if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver)
+            return;
         if (IsHeld(stream))
         {
             At(Now + HoldMicroseconds, () => Release(stream));
@@ -343,8 +401,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
         int held = stream.Held;
         stream.Held = 0;
-        for (int i = 0; i < held && stream.IsOpen; i++) stream.Arrive(stream.InFlight.Dequeue(), receiver);
-        if (stream.IsOpen && stream.HasWaiting) Transmit(stream);
+        for (int i = 0; i < held && stream.IsOpen; i++)
+            stream.Arrive(stream.InFlight.Dequeue(), receiver);
+        if (stream.IsOpen && stream.HasWaiting)
+            Transmit(stream);
     }
 
     private bool IsHeld(SimulatedStream stream) => stream.Path.CloggedUntil > Now || PausedUntil(stream.Path.To) > Now;
@@ -357,14 +417,16 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
             foreach (SimulatedPeer other in _peers.Values)
             {
                 Introduce(one, other);
-                if (one.Id >= other.Id || !CanConnect(one, other) || !_dialling.Add((one.Id, other.Id))) continue;
+                if (one.Id >= other.Id || !CanConnect(one, other) || !_dialling.Add((one.Id, other.Id)))
+                    continue;
                 (NodeId, NodeId) pair = (one.Id, other.Id);
                 long pause = MinLatency + Path(one.Id, other.Id).Random.NextBelow(DialSpread);
                 At(Now + pause, () =>
                 {
                     _dialling.Remove(pair);
                     _mayConnect = true;
-                    if (Find(pair.Item1) is { } a && Find(pair.Item2) is { } b && CanConnect(a, b)) Connect(a, b);
+                    if (Find(pair.Item1) is { } a && Find(pair.Item2) is { } b && CanConnect(a, b))
+                        Connect(a, b);
                 });
             }
         }
@@ -373,12 +435,18 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>A node rejects a caller that it does not know, but may admit it on the next attempt.</summary>
     private void Introduce(SimulatedPeer caller, SimulatedPeer called)
     {
-        if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called) return;
-        if (!IsCut(caller.Id, called.Id) && !IsCut(called.Id, caller.Id)) called.Handler.UnknownPeerDialed(ThroughCodec(caller.Handler!.OurHandshake(called.Id)));
+        if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called)
+            return;
+        if (!IsCut(caller.Id, called.Id) && !IsCut(called.Id, caller.Id))
+            called.Handler.UnknownPeerDialed(ThroughCodec(caller.Handler!.OurHandshake(called.Id)));
     }
 
     private bool CanConnect(SimulatedPeer one, SimulatedPeer other) =>
-        Between(one.Id, other.Id) is null or { DeadEnd: not null } && one.Wants(other.Id) && other.Wants(one.Id) && !IsCut(one.Id, other.Id) && !IsCut(other.Id, one.Id);
+        Between(one.Id, other.Id) is null or { DeadEnd: not null }
+        && one.Wants(other.Id)
+        && other.Wants(one.Id)
+        && !IsCut(one.Id, other.Id)
+        && !IsCut(other.Id, one.Id);
 
     private void Connect(SimulatedPeer one, SimulatedPeer other)
     {
@@ -387,7 +455,13 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         Require.That(Handshake.Compare(mine, theirs) is null, "P11: nodes of one cluster accept each other");
         // One end may still hold a connection to the other's previous process. The new connection replaces it.
         Disconnect(one.Id, other.Id);
-        Between(one.Id, other.Id) = new SimulatedConnection(Path(one.Id, other.Id), Path(other.Id, one.Id), mine, theirs, _options);
+        Between(one.Id, other.Id) = new SimulatedConnection(
+            Path(one.Id, other.Id),
+            Path(other.Id, one.Id),
+            mine,
+            theirs,
+            _options
+        );
         one.Connected(other.Id, theirs);
         other.Connected(one.Id, mine);
     }

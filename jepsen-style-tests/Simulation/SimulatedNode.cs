@@ -32,18 +32,21 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     public void Sleep(long ms)
     {
         Pause(ms);
-        if (AwakeSinceMicroseconds <= clock.MonotonicMicroseconds) AsleepSinceMicroseconds = clock.MonotonicMicroseconds;
+        if (AwakeSinceMicroseconds <= clock.MonotonicMicroseconds)
+            AsleepSinceMicroseconds = clock.MonotonicMicroseconds;
         AwakeSinceMicroseconds = Math.Max(AwakeSinceMicroseconds, clock.MonotonicMicroseconds + (ms * 1000));
         Clock.SleepUntil(AwakeSinceMicroseconds);
     }
 
-    public void Pause(long ms) => PausedUntilMicroseconds = Math.Max(PausedUntilMicroseconds, clock.MonotonicMicroseconds + (ms * 1000));
+    public void Pause(long ms) =>
+        PausedUntilMicroseconds = Math.Max(PausedUntilMicroseconds, clock.MonotonicMicroseconds + (ms * 1000));
 
     /// <summary>Ends any pause or sleep.</summary>
     public void Wake()
     {
         PausedUntilMicroseconds = 0;
-        if (AwakeSinceMicroseconds > clock.MonotonicMicroseconds) Clock.SleepUntil(AwakeSinceMicroseconds = clock.MonotonicMicroseconds);
+        if (AwakeSinceMicroseconds > clock.MonotonicMicroseconds)
+            Clock.SleepUntil(AwakeSinceMicroseconds = clock.MonotonicMicroseconds);
     }
 
     /// <summary>When the last sleep began.</summary>
@@ -54,7 +57,8 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
 
     public bool IsPaused => clock.MonotonicMicroseconds < PausedUntilMicroseconds;
 
-    public long NextDueMicroseconds => Math.Max(PausedUntilMicroseconds, Clock.ToTrue(_loops?.NextDueMicroseconds ?? long.MaxValue));
+    public long NextDueMicroseconds =>
+        Math.Max(PausedUntilMicroseconds, Clock.ToTrue(_loops?.NextDueMicroseconds ?? long.MaxValue));
 
     public NodeId Id => id;
 

@@ -30,7 +30,14 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
         network.WantedPeersChanged();
     }
 
-    public bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default)
+    public bool Send(
+        NodeId to,
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> payload,
+        ReadOnlyMemory<byte> rest = default
+    )
     {
         return _theirs.ContainsKey(to) && network.Send(id, to, kind, shard, urgent, payload, rest);
     }
@@ -49,7 +56,8 @@ internal sealed class SimulatedPeer(SimulatedNetwork network, NodeId id, ITransf
 
     public void Disconnected(NodeId peer)
     {
-        if (_theirs.Remove(peer)) Handler!.Disconnected(peer, orderly: false);
+        if (_theirs.Remove(peer))
+            Handler!.Disconnected(peer, orderly: false);
     }
 
     public void Receive(NodeId from, in FrameHeader header, ReadOnlyMemory<byte> payload)

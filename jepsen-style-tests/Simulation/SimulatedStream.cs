@@ -17,7 +17,13 @@ internal sealed class SimulatedStream : IDisposable
     private readonly MessageJoiner _bulk = new();
     private readonly MessageJoiner _urgent = new();
 
-    public SimulatedStream(SimulatedConnection connection, NetworkPath path, Handshake sender, Handshake receiver, TransportOptions options)
+    public SimulatedStream(
+        SimulatedConnection connection,
+        NetworkPath path,
+        Handshake sender,
+        Handshake receiver,
+        TransportOptions options
+    )
     {
         _connection = connection;
         Path = path;
@@ -52,14 +58,20 @@ internal sealed class SimulatedStream : IDisposable
 
     public bool HasWaiting => _queue.QueuedBytes > 0;
 
-    public bool TryAdd(FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default) =>
-        _queue.TryAdd(kind, shard, urgent, Sender.Incarnation, Receiver.Incarnation, payload, rest);
+    public bool TryAdd(
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> payload,
+        ReadOnlyMemory<byte> rest = default
+    ) => _queue.TryAdd(kind, shard, urgent, Sender.Incarnation, Receiver.Incarnation, payload, rest);
 
     /// <summary>Returns the next bytes to send, in a pooled array. The length is 0 if nothing is queued.</summary>
     public (byte[] Bytes, int Length) TakeChunk()
     {
         ReadOnlyMemory<byte> taken = _queue.Take();
-        if (taken.IsEmpty) return ([], 0);
+        if (taken.IsEmpty)
+            return ([], 0);
         byte[] copy = ArrayPool<byte>.Shared.Rent(taken.Length);
         taken.CopyTo(copy);
         _queue.Sent(taken.Length);
@@ -70,7 +82,8 @@ internal sealed class SimulatedStream : IDisposable
     public void Arrive(in InFlightBytes arrived, SimulatedPeer receiver)
     {
         Parse(arrived.Array.AsSpan(arrived.Start, arrived.Length), receiver);
-        if (arrived.Start + arrived.Length == arrived.TotalLength) ArrayPool<byte>.Shared.Return(arrived.Array);
+        if (arrived.Start + arrived.Length == arrived.TotalLength)
+            ArrayPool<byte>.Shared.Return(arrived.Array);
     }
 
     public void Dispose()
@@ -88,21 +101,33 @@ internal sealed class SimulatedStream : IDisposable
             bytes[..part].CopyTo(buffer.Span);
             _parser.Advance(part);
             bytes = bytes[part..];
-            while (IsOpen && _parser.Take(out FrameHeader header, out byte[] payload) is var found && found != FrameParser.ParseResult.NeedsMore)
+            while (
+                IsOpen
+                && _parser.Take(out FrameHeader header, out byte[] payload) is var found
+                && found != FrameParser.ParseResult.NeedsMore
+            )
             {
-                Require.That(found == FrameParser.ParseResult.Frame, $"P10: the bytes that node {Path.From} sent can be parsed: {_parser.Corruption}");
+                Require.That(
+                    found == FrameParser.ParseResult.Frame,
+                    $"P10: the bytes that node {Path.From} sent can be parsed: {_parser.Corruption}"
+                );
                 Join(header, payload, receiver);
             }
 
             // Handling a message may have closed the connection or stopped the node.
-            if (!IsOpen) return;
+            if (!IsOpen)
+                return;
         }
     }
 
     private void Join(in FrameHeader header, byte[] payload, SimulatedPeer receiver)
     {
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
-        Require.That(lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message), $"P10: the fragments that node {Path.From} sent can be reassembled");
-        if (message is { } complete) receiver.Receive(Path.From, header, complete);
+        Require.That(
+            lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message),
+            $"P10: the fragments that node {Path.From} sent can be reassembled"
+        );
+        if (message is { } complete)
+            receiver.Receive(Path.From, header, complete);
     }
 }

@@ -8,7 +8,8 @@ namespace RaftQueue.Simulation;
 /// A checkpoint transfer connection in virtual time. All its messages pass through the transport's codec. Faults on the path can
 /// break it, stall it, or flip a bit in the data that the sender read. Meanwhile either end may die or write its next checkpoint.
 /// </summary>
-internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer receiver, NodeId from, ShardId shard) : ITransferStream
+internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer receiver, NodeId from, ShardId shard)
+    : ITransferStream
 {
     private const long IdleMicroseconds = 10_000_000;
     private const long WaitMicroseconds = 100_000;
@@ -40,10 +41,12 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
 
     public ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
     {
-        if (_broken is not null) return ValueTask.FromResult<string?>(_broken);
+        if (_broken is not null)
+            return ValueTask.FromResult<string?>(_broken);
         PageName[] requested = SimulatedNetwork.ThroughCodec(new PageRequest(names.ToArray())).Names;
         long bytes = 0;
-        foreach (PageName name in requested) bytes += name.ContentBytes;
+        foreach (PageName name in requested)
+            bytes += name.ContentBytes;
         Carry();
         long end = _requestedBytes += bytes;
         TransferReadResult onTimeout = TransferReadResult.Break("nothing came");
@@ -67,8 +70,8 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     }
 
     /// <summary>
-    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="onTimeout"/> if the path
-    /// is stalled for too long.
+    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="onTimeout"/> if the
+    /// path is stalled for too long.
     /// </summary>
     private Task<T> Later<T>(long microseconds, Func<T> work, T onTimeout, CancellationToken cancellation, long carriedBytes = 0)
     {
@@ -79,7 +82,8 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
 
         void Run(bool reached)
         {
-            if (!done.Task.IsCompleted) done.TrySetResult(reached ? work() : onTimeout);
+            if (!done.Task.IsCompleted)
+                done.TrySetResult(reached ? work() : onTimeout);
         }
     }
 
@@ -91,14 +95,19 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     {
         Carry();
         long left = bytes - _carriedBytes;
-        if (left <= 0) then();
-        else network.At(network.NowMicroseconds + Math.Min(WaitMicroseconds, (left * 1000 / BytesPerMs) + 1), () => WhenCarried(bytes, then));
+        if (left <= 0)
+            then();
+        else
+            network.At(network.NowMicroseconds + Math.Min(WaitMicroseconds, (left * 1000 / BytesPerMs) + 1), () =>
+                WhenCarried(bytes, then)
+            );
     }
 
     private void Carry()
     {
         long carried = (network.NowMicroseconds - _carriedAt) * BytesPerMs / 1000;
-        if (carried == 0) return;
+        if (carried == 0)
+            return;
         _carriedBytes = Math.Min(_requestedBytes, _carriedBytes + carried);
         _carriedAt = network.NowMicroseconds;
     }
@@ -117,42 +126,52 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
 
             long held = Math.Max(network.PausedUntil(receiver.Id), Math.Max(Path.CloggedUntil, network.PausedUntil(from)));
             bool isStalled = Path.IsCut || network.Path(receiver.Id, from).IsCut || _sender is { IsSilent: true };
-            if (held <= network.NowMicroseconds && !isStalled) then(true);
-            else if (timeout <= 0 && network.PausedUntil(receiver.Id) <= network.NowMicroseconds) then(false);
-            else After(WaitMicroseconds, then, timeout - WaitMicroseconds);
+            if (held <= network.NowMicroseconds && !isStalled)
+                then(true);
+            else if (timeout <= 0 && network.PausedUntil(receiver.Id) <= network.NowMicroseconds)
+                then(false);
+            else
+                After(WaitMicroseconds, then, timeout - WaitMicroseconds);
         });
     }
 
     private TransferOutcome Open(LogIndex atLeast)
     {
         _sender ??= network.Find(from);
-        if (_sender?.Handler is null || _sender.IsGone || _broken is not null) return TransferOutcome.Unreachable;
+        if (_sender?.Handler is null || _sender.IsGone || _broken is not null)
+            return TransferOutcome.Unreachable;
         TransferRequest request = SimulatedNetwork.ThroughCodec(new TransferRequest(shard, atLeast));
         _reader?.Dispose();
         _isRepair = atLeast == LogIndex.Zero;
         _reader = _sender.Source.Open(request.Shard, request.AtLeast);
         _head = SimulatedNetwork.ThroughCodec(TransferHead.Of(_reader));
-        if (_reader is not null && network.RewriteTransferInfo is { } rewrite) _head = _head with { Info = rewrite(_head.Info) };
+        if (_reader is not null && network.RewriteTransferInfo is { } rewrite)
+            _head = _head with { Info = rewrite(_head.Info) };
         return _head.Outcome;
     }
 
     private TransferReadResult Read(PageName[] names)
     {
         network.BeforeTransferResponse?.Invoke(from);
-        if (_broken is not null) return TransferReadResult.Break(_broken);
-        if (_sender!.IsGone) return TransferReadResult.Break("the other side is gone");
-        if (Path.BreaksTransfers) return TransferReadResult.Break("the connection broke");
+        if (_broken is not null)
+            return TransferReadResult.Break(_broken);
+        if (_sender!.IsGone)
+            return TransferReadResult.Break("the other side is gone");
+        if (Path.BreaksTransfers)
+            return TransferReadResult.Break("the connection broke");
         byte[] buffer = new byte[TransferLimits.MaxContentBytes];
         PageResponse sent = PageResponse.Read(_reader!, names, buffer);
         int contents = sent.Contents.Length;
         network.TransferBytes += contents;
-        if (Path.CorruptsTransfers && contents > 0) buffer[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
+        if (Path.CorruptsTransfers && contents > 0)
+            buffer[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
         TransferReadResult? response = SimulatedNetwork.ThroughCodec(sent).ToResult(names);
         Require.That(response is not null, $"P10: a transfer response from node {from} can be decoded");
         // An open checkpoint has every page in its table, unless the disk was corrupted. A node that repairs its own pages may
         // request any page.
         bool lacks = !_isRepair && !response.IsGone && response.Found.Contains(false);
-        if (lacks) network.PageMissing?.Invoke(from);
+        if (lacks)
+            network.PageMissing?.Invoke(from);
         return response;
     }
 }

@@ -47,8 +47,12 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     public bool CheckFailure(SimulatedNode node, Exception exception, bool mayCrash)
     {
         string? reason = null;
-        for (Exception? at = exception; at is not null && reason is null; at = at.InnerException) reason = ReasonOf(node, at, mayCrash);
-        Require.That(reason is not null, $"P10: node {node.Id} failed to start, and its disk gives no reason for that: {exception}");
+        for (Exception? at = exception; at is not null && reason is null; at = at.InnerException)
+            reason = ReasonOf(node, at, mayCrash);
+        Require.That(
+            reason is not null,
+            $"P10: node {node.Id} failed to start, and its disk gives no reason for that: {exception}"
+        );
         RunTally.Count(Failed, reason!);
         return exception.InnerException is StorageCorruptedException;
     }
@@ -71,7 +75,8 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
         {
             watch.OnStart(node);
             Checked++;
-            if (wasCorrupted) Corrupted++;
+            if (wasCorrupted)
+                Corrupted++;
         }
 
         // Startup read the entire log and rewrote the redundant copies of the other files.
@@ -80,16 +85,19 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     }
 
     /// <summary>An unreadable page counts as missing until the process ends.</summary>
-    public static bool MayLackPages(SimulatedNode node) => node.HasFailedToRead || node.Damaged.HasFlag(CorruptedParts.Checkpoints);
+    public static bool MayLackPages(SimulatedNode node) =>
+        node.HasFailedToRead || node.Damaged.HasFlag(CorruptedParts.Checkpoints);
 
-    private string? ReasonOf(SimulatedNode node, Exception exception, bool mayCrash) => exception switch
-    {
-        SimulatedCrashException when mayCrash => "a crash during startup",
-        DiskException when node.HasFailed => "a disk error",
-        DiskException when node.Disk.CapacityBytes is not null => "a full disk",
-        StorageCorruptedException when !_hadIdentity && node.Damaged.HasFlag(CorruptedParts.Identity) => "both copies of the identity corrupted",
-        _ => null,
-    };
+    private string? ReasonOf(SimulatedNode node, Exception exception, bool mayCrash) =>
+        exception switch
+        {
+            SimulatedCrashException when mayCrash => "a crash during startup",
+            DiskException when node.HasFailed => "a disk error",
+            DiskException when node.Disk.CapacityBytes is not null => "a full disk",
+            StorageCorruptedException when !_hadIdentity && node.Damaged.HasFlag(CorruptedParts.Identity) =>
+                "both copies of the identity corrupted",
+            _ => null,
+        };
 
     /// <summary>
     /// A crash may tear a superblock, but everything that an intact superblock references was durable before it.
@@ -101,11 +109,15 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
         {
             foreach (CheckpointCorruption corruption in node.Node.Parts.Files[shard.Shard].Corruptions)
             {
-                if (corruption.CheckpointIndex is not { } index) continue;
-                if (mayLack) _dropped.Add((node.Id, shard.Shard, index));
+                if (corruption.CheckpointIndex is not { } index)
+                    continue;
+                if (mayLack)
+                    _dropped.Add((node.Id, shard.Shard, index));
                 Require.That(
                     _dropped.Contains((node.Id, shard.Shard, index)),
-                    $"P10: after node {node.Id} started, its shard {shard.Shard} has a corrupted checkpoint although no fault was injected: {corruption}");
+                    $"P10: after node {node.Id} started, its shard {shard.Shard} has a corrupted checkpoint although no "
+                        + $"fault was injected: {corruption}"
+                );
             }
         }
     }
@@ -113,15 +125,30 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     /// <summary>Checks the recovered hard state. Returns true if the node legitimately lost it.</summary>
     private bool CheckHardState(SimulatedNode node)
     {
-        List<RecoveredShard> found = [.. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard))];
+        List<RecoveredShard> found =
+        [
+            .. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard)),
+        ];
         bool lostHardState = found.Exists(shard => shard.HardState is null);
         bool lacksLog = node.Damaged.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
-        Require.That(!lostHardState || !_hadHardState || lacksLog, $"P10: node {node.Id} lost its term and vote although a copy was intact");
-        Require.That(lostHardState || _hadHardState || !_hadIdentity, $"P10: node {node.Id} would vote although no copy of its term and vote was intact");
-        Require.That(!lostHardState || !budget.IsIntact(node), $"P10: node {node.Id} lost its term and vote although no disk fault was injected");
+        Require.That(
+            !lostHardState || !_hadHardState || lacksLog,
+            $"P10: node {node.Id} lost its term and vote although a copy was intact"
+        );
+        Require.That(
+            lostHardState || _hadHardState || !_hadIdentity,
+            $"P10: node {node.Id} would vote although no copy of its term and vote was intact"
+        );
+        Require.That(
+            !lostHardState || !budget.IsIntact(node),
+            $"P10: node {node.Id} lost its term and vote although no disk fault was injected"
+        );
         bool mayReport = lostHardState || node.Damaged.HasFlag(CorruptedParts.Log) || node.HasFailedToRead;
         string? report = found.Find(shard => shard.CorruptionReport is not null)?.CorruptionReport;
-        Require.That(report is null || mayReport, $"P10: node {node.Id} reports a corrupted log although no fault was injected: {report}");
+        Require.That(
+            report is null || mayReport,
+            $"P10: node {node.Id} reports a corrupted log although no fault was injected: {report}"
+        );
         return lostHardState;
     }
 }

@@ -33,9 +33,11 @@ internal sealed class StateCorruptions
     /// <summary>Returns null if the bit was flipped, or else the reason why it was not.</summary>
     public string? Flip(SimulatedNode node, ShardId shard)
     {
-        if (Any) return "a bit has flipped before";
+        if (Any)
+            return "a bit has flipped before";
         ShardApply apply = node.Node!.Parts.Applies[shard.Value];
-        if (apply.LacksState) return "it has no state yet";
+        if (apply.LacksState)
+            return "it has no state yet";
         using PageHandle page = apply.State.Pages.Pin(PageNumber.Root, PageIntent.Write);
         page.Write[UnusedByteOffset] ^= 1;
         Any = true;
@@ -49,10 +51,13 @@ internal sealed class StateCorruptions
     /// </summary>
     public void Observe(NodeId node, ShardApply apply)
     {
-        if (!Any) return;
+        if (!Any)
+            return;
         using PageHandle page = apply.State.Pages.Pin(PageNumber.Root, PageIntent.Read);
-        if (page.Read[UnusedByteOffset] != 0) _corrupted.Add((node, apply.Shard));
-        else if (!apply.LacksState) _corrupted.Remove((node, apply.Shard));
+        if (page.Read[UnusedByteOffset] != 0)
+            _corrupted.Add((node, apply.Shard));
+        else if (!apply.LacksState)
+            _corrupted.Remove((node, apply.Shard));
     }
 
     /// <summary>
@@ -61,11 +66,16 @@ internal sealed class StateCorruptions
     /// </summary>
     public bool MayStop(SimulatedNode node)
     {
-        if (!Any) return false;
+        if (!Any)
+            return false;
         bool willReplay = node.Node!.Parts.Applies.Any(apply =>
-            !node.Node.Parts.Files.HasReplayed(apply.Shard) && ReplayMarker.Read(node.Disk, node.Node.Parts.Files.DirectoryOf(apply.Shard)) is not null);
-        if (willReplay) Replayed++;
-        else if (Has(node.Id)) Outvoted++;
+            !node.Node.Parts.Files.HasReplayed(apply.Shard)
+            && ReplayMarker.Read(node.Disk, node.Node.Parts.Files.DirectoryOf(apply.Shard)) is not null
+        );
+        if (willReplay)
+            Replayed++;
+        else if (Has(node.Id))
+            Outvoted++;
         return willReplay || Has(node.Id);
     }
 }

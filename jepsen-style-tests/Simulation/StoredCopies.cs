@@ -26,13 +26,15 @@ internal static class StoredCopies
     public static CorruptedParts CorruptionOn(FakeDisk disk)
     {
         CorruptedParts corrupted = CorruptedParts.None;
-        foreach (string path in disk.CorruptedFiles()) corrupted |= PartOf(path);
+        foreach (string path in disk.CorruptedFiles())
+            corrupted |= PartOf(path);
         return corrupted;
     }
 
     /// <summary>Returns whether a power loss would lose part of the log.</summary>
     public static bool HasUnsyncedLog(FakeDisk disk) =>
-        disk.ListFiles("/data/wal").Any(name => name.EndsWith(".seg", StringComparison.Ordinal) && disk.UnsyncedPages($"/data/wal/{name}").Count > 0);
+        disk.ListFiles("/data/wal")
+            .Any(name => name.EndsWith(".seg", StringComparison.Ordinal) && disk.UnsyncedPages($"/data/wal/{name}").Count > 0);
 
     /// <summary>
     /// Returns whether each slot has an intact copy of the term and vote, and the newest copy is not flagged as lost.
@@ -41,20 +43,27 @@ internal static class StoredCopies
     {
         List<byte[]> files = [.. HardStates.Where(disk.FileExists).Select(disk.ReadAll)];
         bool hasAll = Enumerable.Range(0, Slots).All(slot => files.Exists(file => IsHardState(Slot(file, slot))));
-        return hasAll && (BinaryPrimitives.ReadUInt32LittleEndian(files.Select(NewestHardState).MaxBy(GenerationOf).AsSpan(FlagsAt)) & LostFlag) == 0;
+        return hasAll
+            && (
+                BinaryPrimitives.ReadUInt32LittleEndian(files.Select(NewestHardState).MaxBy(GenerationOf).AsSpan(FlagsAt))
+                & LostFlag
+            ) == 0;
     }
 
     /// <summary>Returns the newest intact copy in one file, or an empty array if there is none.</summary>
     public static byte[] NewestHardState(byte[] file) =>
-        Enumerable.Range(0, Slots).Select(slot => Slot(file, slot).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf) ?? [];
+        Enumerable.Range(0, Slots).Select(slot => Slot(file, slot).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf)
+        ?? [];
 
     public static bool HasIdentity(FakeDisk disk) => IntactFiles(disk, Identities, IsIdentity).Any();
 
     public static bool IsHardState(ReadOnlySpan<byte> content)
     {
-        if (content.Length < HardStateHeader) return false;
+        if (content.Length < HardStateHeader)
+            return false;
         int shards = BinaryPrimitives.ReadInt32LittleEndian(content[20..]);
-        if (shards is < 1 or > ushort.MaxValue) return false;
+        if (shards is < 1 or > ushort.MaxValue)
+            return false;
         int covered = HardStateHeader + (shards * HardStateRow);
         return covered + sizeof(uint) <= content.Length
             && BinaryPrimitives.ReadUInt32LittleEndian(content[covered..]) == Crc32C.Compute(content[..covered]);
@@ -63,7 +72,8 @@ internal static class StoredCopies
     /// <summary>Returns the bytes of one copy, intact or not, or null if it has not been written yet.</summary>
     public static byte[]? HardStateAt(FakeDisk disk, int file, int slot)
     {
-        if (!disk.FileExists(HardStates[file])) return null;
+        if (!disk.FileExists(HardStates[file]))
+            return null;
         byte[] copy = Slot(disk.ReadAll(HardStates[file]), slot).ToArray();
         return copy.AsSpan().ContainsAnyExcept((byte)0) ? copy : null;
     }
@@ -74,18 +84,21 @@ internal static class StoredCopies
 
     public static int SlotBytes(FakeDisk disk, int file) => (int)(disk.LengthOf(HardStates[file]) ?? 0) / Slots;
 
-    private static ReadOnlySpan<byte> Slot(byte[] file, int slot) => file.AsSpan(slot * (file.Length / Slots), file.Length / Slots);
+    private static ReadOnlySpan<byte> Slot(byte[] file, int slot) =>
+        file.AsSpan(slot * (file.Length / Slots), file.Length / Slots);
 
-    private static long GenerationOf(byte[] copy) => copy.Length == 0 ? 0 : BinaryPrimitives.ReadInt64LittleEndian(copy.AsSpan(GenerationAt));
+    private static long GenerationOf(byte[] copy) =>
+        copy.Length == 0 ? 0 : BinaryPrimitives.ReadInt64LittleEndian(copy.AsSpan(GenerationAt));
 
-    private static CorruptedParts PartOf(string path) => Path.GetFileName(path) switch
-    {
-        "checkpoint" => CorruptedParts.Checkpoints,
-        string name when name.EndsWith(".seg", StringComparison.Ordinal) => CorruptedParts.Log,
-        string name when name.StartsWith("hardstate", StringComparison.Ordinal) => CorruptedParts.HardState,
-        string name when name.StartsWith("identity", StringComparison.Ordinal) => CorruptedParts.Identity,
-        _ => CorruptedParts.None, // a segment awaiting reuse
-    };
+    private static CorruptedParts PartOf(string path) =>
+        Path.GetFileName(path) switch
+        {
+            "checkpoint" => CorruptedParts.Checkpoints,
+            string name when name.EndsWith(".seg", StringComparison.Ordinal) => CorruptedParts.Log,
+            string name when name.StartsWith("hardstate", StringComparison.Ordinal) => CorruptedParts.HardState,
+            string name when name.StartsWith("identity", StringComparison.Ordinal) => CorruptedParts.Identity,
+            _ => CorruptedParts.None, // a segment awaiting reuse
+        };
 
     private static IEnumerable<byte[]> IntactFiles(FakeDisk disk, IEnumerable<string> paths, Func<byte[], bool> isIntact) =>
         paths.Where(disk.FileExists).Select(disk.ReadAll).Where(isIntact);

@@ -15,7 +15,10 @@ internal sealed class StuckLogs
     public long? Since(SimulatedNode leader, ShardReplica replica, long nowMicroseconds)
     {
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
-        if (leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince || IsStored(leader, replica.Shard, replica.Raft.LastIndex))
+        if (
+            leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince
+            || IsStored(leader, replica.Shard, replica.Raft.LastIndex)
+        )
         {
             _heldSince.Remove(key);
             return null;
@@ -28,7 +31,8 @@ internal sealed class StuckLogs
     private static bool IsStored(SimulatedNode node, ShardId shard, LogIndex index)
     {
         // An entry that is no longer in the log is covered by a checkpoint.
-        if (node.Node!.Parts.Shared.Wal.LocationOf(shard, index) is not { } position) return true;
+        if (node.Node!.Parts.Shared.Wal.LocationOf(shard, index) is not { } position)
+            return true;
         return position.Path is not null && node.Disk.IsDurable(position.Path, position.Offset, position.Bytes);
     }
 }

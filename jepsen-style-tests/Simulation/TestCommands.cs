@@ -15,7 +15,12 @@ internal static class TestCommands
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         EnqueueCommand.WriteStart(writer, default, queue, single: true, 1);
-        new JobSpec { PayloadKind = PayloadKind.Json, Payload = payload, DelayMs = delayMs }.Write(writer);
+        new JobSpec
+        {
+            PayloadKind = PayloadKind.Json,
+            Payload = payload,
+            DelayMs = delayMs,
+        }.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }
 
@@ -47,7 +52,8 @@ internal static class TestCommands
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         LeaseCommand.WriteStart(writer, default, queues.Count);
-        foreach (string queue in queues) writer.WriteString(queue);
+        foreach (string queue in queues)
+            writer.WriteString(queue);
         LeaseCommand.WriteEnd(writer, 1, 60_000, "tester"u8, pullAheadMs, 8 << 20);
         return buffer.WrittenSpan.ToArray();
     }
@@ -83,7 +89,8 @@ internal static class TestCommands
     public static List<(JobId Job, ulong Fence, string Payload)> Grants(in CommandOutcome outcome)
     {
         var grants = new List<(JobId, ulong, string)>();
-        if (outcome.Code != ResultCode.Ok) return grants;
+        if (outcome.Code != ResultCode.Ok)
+            return grants;
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         MessagePackReader body = result.Body;
         Require.Readable(body.TryReadArrayHeader(out int count));

@@ -39,7 +39,10 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
 
     private readonly TimeChecker _checker = new();
     private readonly Dictionary<ShardId, long> _checkedAt = [];
-    private readonly Dictionary<NodeId, ClockHistory> _history = cluster.Nodes.ToDictionary(node => node.Id, _ => new ClockHistory());
+    private readonly Dictionary<NodeId, ClockHistory> _history = cluster.Nodes.ToDictionary(
+        node => node.Id,
+        _ => new ClockHistory()
+    );
 
     /// <summary>The maximum delay of a message or its duplicate.</summary>
     public long LateMs { get; set; }
@@ -57,12 +60,19 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         foreach (SimulatedNode node in cluster.Nodes)
         {
             ClockHistory history = _history[node.Id];
-            if (history.WallOffsets.Count == 0 || history.WallOffsets[^1].OffsetMs != node.Clock.WallOffsetMs) history.WallOffsets.Add((NowMs, node.Clock.WallOffsetMs));
-            if (node.IsPaused && history.PausedSinceMs is null) (history.PausedSinceMs, history.PausedBeforeMs) = (NowMs, NowMs - history.PausedAtMs <= SampleMs ? history.PausedForMs : 0);
+            if (history.WallOffsets.Count == 0 || history.WallOffsets[^1].OffsetMs != node.Clock.WallOffsetMs)
+                history.WallOffsets.Add((NowMs, node.Clock.WallOffsetMs));
+            if (node.IsPaused && history.PausedSinceMs is null)
+                (history.PausedSinceMs, history.PausedBeforeMs) = (
+                    NowMs,
+                    NowMs - history.PausedAtMs <= SampleMs ? history.PausedForMs : 0
+                );
             // The first step after a pause also counts, because there may have been no step for a long time while all nodes were
             // paused.
-            if (history.PausedSinceMs is { } since) (history.PausedForMs, history.PausedAtMs) = (history.PausedBeforeMs + NowMs - since, NowMs);
-            if (!node.IsPaused) history.PausedSinceMs = null;
+            if (history.PausedSinceMs is { } since)
+                (history.PausedForMs, history.PausedAtMs) = (history.PausedBeforeMs + NowMs - since, NowMs);
+            if (!node.IsPaused)
+                history.PausedSinceMs = null;
         }
     }
 
@@ -75,13 +85,25 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         if (isFirst)
         {
             (long min, long max) = Median(node, replica.Raft.Membership!.Voters);
-            _checker.OnTermStart(replica.Shard, entry.Term.Value, node.Id, stamp, own, before?.Header.TimestampMs ?? 0, NowMs + min - RoundingMs, NowMs + max + RoundingMs);
+            _checker.OnTermStart(
+                replica.Shard,
+                entry.Term.Value,
+                node.Id,
+                stamp,
+                own,
+                before?.Header.TimestampMs ?? 0,
+                NowMs + min - RoundingMs,
+                NowMs + max + RoundingMs
+            );
         }
         else
         {
             bool isCorrected = entry.Membership is null;
-            _checker.OnTimestamp(replica.Shard, entry.Term.Value, node.Id, stamp, own, isCorrected, () => MaxAgreedMs(node, replica));
-            if (isCorrected) RequireAwake(node, replica.Raft.Membership!.Voters, stamp);
+            _checker.OnTimestamp(replica.Shard, entry.Term.Value, node.Id, stamp, own, isCorrected, () =>
+                MaxAgreedMs(node, replica)
+            );
+            if (isCorrected)
+                RequireAwake(node, replica.Raft.Membership!.Voters, stamp);
         }
     }
 
@@ -92,11 +114,21 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     private void RequireAwake(SimulatedNode node, IReadOnlyList<MemberInfo> voters, long stampMs)
     {
         long awakeMs = (cluster.Clock.MonotonicMicroseconds - node.AwakeSinceMicroseconds) / 1_000;
-        if (node.AwakeSinceMicroseconds == 0 || awakeMs > SampleMs || voters.Any(voter => IsHeld(voter.Id, node.Id))) return;
+        if (node.AwakeSinceMicroseconds == 0 || awakeMs > SampleMs || voters.Any(voter => IsHeld(voter.Id, node.Id)))
+            return;
         // The node cannot detect the sleep if its clock was set back in the meantime.
-        if (WallOffsets(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000).Distinct().Skip(1).Any()) return;
+        if (
+            WallOffsets(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000)
+                .Distinct()
+                .Skip(1)
+                .Any()
+        )
+            return;
         long min = voters.Min(voter => WallOffsets(voter.Id, awakeMs).Min()) - RoundMs - LateMs - DriftMs - TimeChecker.StepMs;
-        Require.That(stampMs >= NowMs + min, $"P5: node {node.Id} woke up {awakeMs} ms ago and issued timestamp {stampMs}, which is {NowMs - stampMs} ms behind");
+        Require.That(
+            stampMs >= NowMs + min,
+            $"P5: node {node.Id} woke up {awakeMs} ms ago and issued timestamp {stampMs}, which is {NowMs - stampMs} ms behind"
+        );
     }
 
     private bool IsHeld(NodeId from, NodeId to) =>
@@ -111,7 +143,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         MembershipRecord members = replica.Raft.Membership!;
         long max = MaxAgreed(leader, members.Voters);
         // The time may have been corrected just before the membership changed.
-        if (members.Outgoing.Count > 0) max = Math.Max(max, MaxAgreed(leader, members.Outgoing));
+        if (members.Outgoing.Count > 0)
+            max = Math.Max(max, MaxAgreed(leader, members.Outgoing));
         return NowMs + max + RoundingMs;
     }
 
@@ -122,8 +155,14 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     {
         long behind = RoundMs + LateMs;
         return Agreed(
-            [leader.Clock.WallOffsetMs, .. voters.Where(voter => voter.Id != leader.Id).Select(voter => WallOffsets(voter.Id, SampleMs + behind).Max() + DriftMs)],
-            voters.Count);
+            [
+                leader.Clock.WallOffsetMs,
+                .. voters
+                    .Where(voter => voter.Id != leader.Id)
+                    .Select(voter => WallOffsets(voter.Id, SampleMs + behind).Max() + DriftMs),
+            ],
+            voters.Count
+        );
     }
 
     /// <summary>Returns the highest offset that a majority of clocks has reached.</summary>
@@ -136,9 +175,16 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     public void CheckLeader(SimulatedNode node, ShardReplica replica)
     {
         _checker.OnClusterTime(
-            replica.Shard, replica.Raft.Term.Value, node.Id, replica.Clock.NowMs, node.Clock.MonotonicMicroseconds, () => MaxAgreedMs(node, replica));
+            replica.Shard,
+            replica.Raft.Term.Value,
+            node.Id,
+            replica.Clock.NowMs,
+            node.Clock.MonotonicMicroseconds,
+            () => MaxAgreedMs(node, replica)
+        );
         long now = cluster.Clock.MonotonicMicroseconds;
-        if (now - _checkedAt.GetValueOrDefault(replica.Shard) < CheckIntervalMicroseconds) return;
+        if (now - _checkedAt.GetValueOrDefault(replica.Shard) < CheckIntervalMicroseconds)
+            return;
         _checkedAt[replica.Shard] = now;
         IReadOnlyList<MemberInfo> voters = replica.Raft.Membership!.Voters;
         List<MemberInfo> heard = [.. voters.Where(voter => voter.Id != node.Id && replica.Clock.HasRecentSample(voter.Id))];
@@ -161,7 +207,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             node.Clock.MonotonicMicroseconds,
             NowMs + min,
             NowMs + max,
-            NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Least)], voters.Count));
+            NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Least)], voters.Count)
+        );
     }
 
     /// <summary>
@@ -182,7 +229,10 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     private List<long> WallOffsets(NodeId node, long lastMs)
     {
         List<(long FromMs, long OffsetMs)> walls = _history[node].WallOffsets;
-        return [.. walls.Skip(Math.Max(0, walls.FindLastIndex(each => each.FromMs <= NowMs - lastMs))).Select(each => each.OffsetMs)];
+        return
+        [
+            .. walls.Skip(Math.Max(0, walls.FindLastIndex(each => each.FromMs <= NowMs - lastMs))).Select(each => each.OffsetMs),
+        ];
     }
 
     /// <summary>
@@ -199,7 +249,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         List<long> fast = [];
         foreach (MemberInfo voter in voters)
         {
-            if (voter.Id == leader.Id) continue;
+            if (voter.Id == leader.Id)
+                continue;
             List<long> walls = WallOffsets(voter.Id, SampleMs + behind);
             min = Math.Min(min, walls.Min() - behind);
             fast.Add(walls.Max() + DriftMs);
@@ -208,7 +259,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         fast.Sort();
         int needed = (voters.Count / 2) + (voters.Any(voter => voter.Id == leader.Id) ? 0 : 1);
         long max = long.MinValue;
-        for (int heard = needed; heard <= fast.Count; heard++) max = Math.Max(max, LowerMedian(own, fast.TakeLast(heard)));
+        for (int heard = needed; heard <= fast.Count; heard++)
+            max = Math.Max(max, LowerMedian(own, fast.TakeLast(heard)));
         return (min, max);
     }
 

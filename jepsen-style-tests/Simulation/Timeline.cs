@@ -26,8 +26,10 @@ internal sealed class Timeline(FakeClock clock)
     /// <summary>Adds a line. Node 0 means the whole cluster, and is used for faults and client events.</summary>
     public void Add(int node, string text)
     {
-        if (!_entries.TryGetValue(node, out Queue<TimelineEntry>? entries)) _entries.Add(node, entries = new Queue<TimelineEntry>());
-        if (entries.Count == KeptPerNode) entries.Dequeue();
+        if (!_entries.TryGetValue(node, out Queue<TimelineEntry>? entries))
+            _entries.Add(node, entries = new Queue<TimelineEntry>());
+        if (entries.Count == KeptPerNode)
+            entries.Dequeue();
         var entry = new TimelineEntry(clock.MonotonicMicroseconds, _order++, node, text);
         entries.Enqueue(entry);
         Watch?.Invoke(entry.ToString());
@@ -47,10 +49,18 @@ internal sealed class Timeline(FakeClock clock)
     public string Around(long? untilMicroseconds, IReadOnlyList<TimelineEntry> calls)
     {
         long until = untilMicroseconds ?? long.MaxValue;
-        string before = Joined(_entries.Values
-            .SelectMany(entries => entries.Where(entry => entry.Microseconds <= until).TakeLast(ContextPerNode))
-            .Concat(calls.Where(call => call.Microseconds <= until)));
-        List<TimelineEntry> after = [.. _entries.Values.SelectMany(entries => entries.TakeLast(FinalPerNode)).Concat(calls).Where(entry => entry.Microseconds > until)];
+        string before = Joined(
+            _entries
+                .Values.SelectMany(entries => entries.Where(entry => entry.Microseconds <= until).TakeLast(ContextPerNode))
+                .Concat(calls.Where(call => call.Microseconds <= until))
+        );
+        List<TimelineEntry> after =
+        [
+            .. _entries
+                .Values.SelectMany(entries => entries.TakeLast(FinalPerNode))
+                .Concat(calls)
+                .Where(entry => entry.Microseconds > until),
+        ];
         string time = string.Create(CultureInfo.InvariantCulture, $"{until / 1000.0:F3}");
         return after.Count == 0 ? before : $"{before}\n(the last lines of the run, after {time} ms:)\n{Joined(after)}";
     }

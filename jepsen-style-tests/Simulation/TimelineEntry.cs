@@ -9,6 +9,9 @@ namespace RaftQueue.Simulation;
 /// <param name="Text">What happened.</param>
 internal readonly record struct TimelineEntry(long Microseconds, long Order, int Node, string Text)
 {
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"{Microseconds / 1000.0,11:F3} ms  {(Node == 0 ? "" : $"node {Node}  ")}{Text}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Microseconds / 1000.0, 11:F3} ms  {(Node == 0 ? "" : $"node {Node}  ")}{Text}"
+        );
 }

@@ -46,9 +46,20 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>The relative frequency of each kind of step.</summary>
     private static readonly (StepKind Kind, int Weight)[] Weights =
     [
-        (StepKind.Enqueue, 26), (StepKind.EnqueueBatch, 6), (StepKind.Repeat, 7), (StepKind.Lease, 24), (StepKind.Ack, 12), (StepKind.Nack, 4),
-        (StepKind.Extend, 4), (StepKind.Release, 3), (StepKind.Reschedule, 3), (StepKind.Cancel, 3), (StepKind.Read, 8),
-        (StepKind.ReadQueue, 2), (StepKind.ListQueues, 2), (StepKind.PutQueue, 1),
+        (StepKind.Enqueue, 26),
+        (StepKind.EnqueueBatch, 6),
+        (StepKind.Repeat, 7),
+        (StepKind.Lease, 24),
+        (StepKind.Ack, 12),
+        (StepKind.Nack, 4),
+        (StepKind.Extend, 4),
+        (StepKind.Release, 3),
+        (StepKind.Reschedule, 3),
+        (StepKind.Cancel, 3),
+        (StepKind.Read, 8),
+        (StepKind.ReadQueue, 2),
+        (StepKind.ListQueues, 2),
+        (StepKind.PutQueue, 1),
     ];
 
     /// <summary>The replicated limits and defaults.</summary>
@@ -98,7 +109,12 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     /// <summary>All queues that clients use. The burst's queue is included only if there is a burst.</summary>
     public IEnumerable<string> QueueNames =>
-        Enumerable.Range(0, Queues).Select(queue => $"q{queue}").Concat(TransientQueues).Concat(Limits ? Limited : []).Concat(Burst is null ? [] : [Burst.Queue]);
+        Enumerable
+            .Range(0, Queues)
+            .Select(queue => $"q{queue}")
+            .Concat(TransientQueues)
+            .Concat(Limits ? Limited : [])
+            .Concat(Burst is null ? [] : [Burst.Queue]);
 
     /// <summary>Generates a seed's workload for a cluster.</summary>
     public static Workload Draw(int shards, RandomStreams streams)
@@ -107,10 +123,21 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         generated = generated with { Limits = streams.Open("limits").NextBelow(LimitsOneIn) == 0 };
         // The schedules' queue is permanent, so with a low queue limit it could block all other queues.
         bool hasQueueCapacity = generated.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
-        generated = generated with { HasSchedules = hasQueueCapacity && streams.Open("schedules").NextBelow(SchedulesOneIn) == 0 };
-        generated = generated with { TakesBackups = CanBackUp(shards, generated.Settings) && streams.Open("backing up").NextBelow(2) == 0 };
+        generated = generated with
+        {
+            HasSchedules = hasQueueCapacity && streams.Open("schedules").NextBelow(SchedulesOneIn) == 0,
+        };
+        generated = generated with
+        {
+            TakesBackups = CanBackUp(shards, generated.Settings) && streams.Open("backing up").NextBelow(2) == 0,
+        };
         SplitMix64 random = streams.Open("burst");
-        return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings) ? generated with { Burst = Burst.Draw(random) } : generated;
+        return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings)
+            ? generated with
+            {
+                Burst = Burst.Draw(random),
+            }
+            : generated;
     }
 
     /// <summary>A server rejects the short idempotency windows of some runs: they do not outlast the pause of a backup.</summary>
@@ -119,10 +146,15 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     private static Workload WithOperations(Workload generated, SplitMix64 random)
     {
-        if (random.NextBelow(OperationsOneIn) > 0) return generated;
+        if (random.NextBelow(OperationsOneIn) > 0)
+            return generated;
         int jobsPerEntry = random.NextBelow(3) == 0 ? generated.Settings.OperationJobsPerEntry : 1 + (int)random.NextBelow(6);
         long max = random.NextBelow(4) == 0 ? 1 + random.NextBelow(3) : generated.Settings.MaxOperations;
-        return generated with { Operates = true, Settings = generated.Settings with { OperationJobsPerEntry = jobsPerEntry, MaxOperations = max } };
+        return generated with
+        {
+            Operates = true,
+            Settings = generated.Settings with { OperationJobsPerEntry = jobsPerEntry, MaxOperations = max },
+        };
     }
 
     private static Workload DrawSteady(int shards, RandomStreams streams)
@@ -133,8 +165,11 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             Clients: 2 + (int)random.NextBelow(6),
             Queues: 1 + (int)random.NextBelow(5),
             ThinkMs: DrawThink(random),
-            BigPercent: random.NextBelow(2) == 0 ? 0 : 2 + (int)random.NextBelow(10)) with
-        { Settings = DrawSettings(random) };
+            BigPercent: random.NextBelow(2) == 0 ? 0 : 2 + (int)random.NextBelow(10)
+        ) with
+        {
+            Settings = DrawSettings(random),
+        };
     }
 
     /// <summary>Returns every client's steps in order, as many as fit into the duration.</summary>
@@ -153,18 +188,24 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             for (long ms = 0; ms < durationMs; index++)
             {
                 long think = own.NextBelow(2 * ThinkMs);
-                if (hurried-- > 0) think %= HurriedThinkMs;
+                if (hurried-- > 0)
+                    think %= HurriedThinkMs;
                 ms += think + 1;
                 StepKind kind = Operating(DrawKind(own), operating);
-                if (Limits && limiting.NextBelow(25) == 0) kind = StepKind.Limit;
-                if (HasSchedules && scheduling.NextBelow(SchedulingMs) < ThinkMs) kind = StepKind.Schedule;
-                if (kind is StepKind.Purge or StepKind.Redrive or StepKind.Bulk) hurried = HurriedSteps;
+                if (Limits && limiting.NextBelow(25) == 0)
+                    kind = StepKind.Limit;
+                if (HasSchedules && scheduling.NextBelow(SchedulingMs) < ThinkMs)
+                    kind = StepKind.Schedule;
+                if (kind is StepKind.Purge or StepKind.Redrive or StepKind.Bulk)
+                    hurried = HurriedSteps;
                 var step = new ClientStep((index * MaxClients) + client + 1, client, think, kind, own.NextUInt64());
-                if (!skipped.Contains(step.Number)) steps.Add(step);
+                if (!skipped.Contains(step.Number))
+                    steps.Add(step);
             }
         }
 
-        if (Burst is not null) AddBurst(Burst, steps, skipped, streams);
+        if (Burst is not null)
+            AddBurst(Burst, steps, skipped, streams);
         return steps;
     }
 
@@ -177,15 +218,23 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             foreach (StepKind kind in burst.Steps(client))
             {
                 long think = index == 0 ? burst.AtMs + (client == 0 ? 0 : burst.DueMs / 2) : own.NextBelow(2);
-                var step = new ClientStep((index * MaxClients) + Clients + client + 1, Clients + client, think, kind, own.NextUInt64());
-                if (!skipped.Contains(step.Number)) steps.Add(step);
+                var step = new ClientStep(
+                    (index * MaxClients) + Clients + client + 1,
+                    Clients + client,
+                    think,
+                    kind,
+                    own.NextUInt64()
+                );
+                if (!skipped.Contains(step.Number))
+                    steps.Add(step);
                 index++;
             }
         }
     }
 
     public override string ToString() =>
-        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, {(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, "
+        + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
     /// One seed in four has busy clients. The others make a few calls per second, which leaves time for more seeds.
@@ -197,23 +246,27 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     }
 
     /// <summary>Replaces a small share of the steps with operator actions.</summary>
-    private StepKind Operating(StepKind generated, SplitMix64 random) => !Operates ? generated : random.NextBelow(120) switch
-    {
-        0 => StepKind.Purge,
-        <= 3 => StepKind.Redrive,
-        <= 7 => StepKind.ReadOperation,
-        <= 12 => StepKind.Retry,
-        <= 16 => StepKind.Bulk,
-        <= 22 => StepKind.Change,
-        _ => generated,
-    };
+    private StepKind Operating(StepKind generated, SplitMix64 random) =>
+        !Operates
+            ? generated
+            : random.NextBelow(120) switch
+            {
+                0 => StepKind.Purge,
+                <= 3 => StepKind.Redrive,
+                <= 7 => StepKind.ReadOperation,
+                <= 12 => StepKind.Retry,
+                <= 16 => StepKind.Bulk,
+                <= 22 => StepKind.Change,
+                _ => generated,
+            };
 
     private static StepKind DrawKind(SplitMix64 random)
     {
         long at = random.NextBelow(Weights.Sum(pair => pair.Weight));
         foreach ((StepKind kind, int weight) in Weights)
         {
-            if (at < weight) return kind;
+            if (at < weight)
+                return kind;
             at -= weight;
         }
 
@@ -226,8 +279,15 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         long horizonMs = 3_000 + random.NextBelow(37_000);
         long pagesPerDistrict = 1 + random.NextBelow(8);
         var defaults = new ReplicatedSettings();
-        if (random.NextBelow(2) == 0) defaults = defaults with { HorizonMs = horizonMs, PagesPerDistrict = pagesPerDistrict, LargeStatePages = 20 * pagesPerDistrict };
-        if (random.NextBelow(2) == 0) return defaults;
+        if (random.NextBelow(2) == 0)
+            defaults = defaults with
+            {
+                HorizonMs = horizonMs,
+                PagesPerDistrict = pagesPerDistrict,
+                LargeStatePages = 20 * pagesPerDistrict,
+            };
+        if (random.NextBelow(2) == 0)
+            return defaults;
         bool isSmall = random.NextBelow(2) == 0;
         bool isFull = isSmall && random.NextBelow(2) == 0;
         return defaults with

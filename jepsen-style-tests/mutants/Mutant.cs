@@ -246,7 +246,9 @@ public enum Mutant
     /// <summary>A backup takes the checkpoints of the shards while delivery between them continues.</summary>
     BackupWithoutPause,
 
-    /// <summary>Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.</summary>
+    /// <summary>
+    /// Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.
+    /// </summary>
     RestoreForgetsMessages,
 
     /// <summary>Follow-up jobs are enqueued only on the node that received the client's request.</summary>

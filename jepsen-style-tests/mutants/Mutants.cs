@@ -3,8 +3,9 @@ namespace RaftQueue.Primitives;
 /// <summary>Selects the active mutant. This class exists only in the mutant build.</summary>
 public static class Mutants
 {
-    private static readonly Mutant ProcessMutant =
-        Environment.GetEnvironmentVariable("RAFTQUEUE_MUTANT") is { Length: > 0 } name ? Enum.Parse<Mutant>(name) : Mutant.None;
+    private static readonly Mutant ProcessMutant = Environment.GetEnvironmentVariable("RAFTQUEUE_MUTANT") is { Length: > 0 } name
+        ? Enum.Parse<Mutant>(name)
+        : Mutant.None;
 
     [ThreadStatic]
     private static Mutant _threadMutant;

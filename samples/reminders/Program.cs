@@ -11,15 +11,20 @@ var day = TimeSpan.FromDays(1);
 using var queue = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
 
 // The unique key makes it safe to run this again, because a user who has a reminder does not get a second one.
-await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancellationToken) => await queue.EnqueueBatchAsync(
-    "reminders",
-    [.. chunk.Select(user => new NewJob
-    {
-        Payload = JsonText.From(user),
-        Delay = day * (user - 1) / users,
-        Unique = new UniqueOptions($"user-{user}"),
-    })],
-    cancellationToken: cancellationToken));
+await Parallel.ForEachAsync(Enumerable.Range(1, users).Chunk(1000), async (chunk, cancellationToken) =>
+    await queue.EnqueueBatchAsync(
+        "reminders",
+        [
+            .. chunk.Select(user => new NewJob
+            {
+                Payload = JsonText.From(user),
+                Delay = day * (user - 1) / users,
+                Unique = new UniqueOptions($"user-{user}"),
+            }),
+        ],
+        cancellationToken: cancellationToken
+    )
+);
 Console.WriteLine($"{users} users have a reminder.");
 
 using var stop = new CancellationTokenSource();

@@ -5,5 +5,7 @@ namespace RaftQueue.Client;
 /// job's error.
 /// </summary>
 /// <param name="run">The job and its lease.</param>
-/// <param name="cancellationToken">Signaled when the lease is lost, cancellation of the job is requested, or the worker is aborted.</param>
+/// <param name="cancellationToken">
+/// Signaled when the lease is lost, cancellation of the job is requested, or the worker is aborted.
+/// </param>
 public delegate Task<JobOutcome> JobHandler(JobRun run, CancellationToken cancellationToken);

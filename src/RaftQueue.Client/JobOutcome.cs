@@ -3,9 +3,7 @@ namespace RaftQueue.Client;
 /// <summary>The result of a handler, which determines what happens to the job next.</summary>
 public abstract record JobOutcome
 {
-    private JobOutcome()
-    {
-    }
+    private JobOutcome() { }
 
     /// <summary>Returns an outcome that completes the job successfully, with an optional result.</summary>
     public static JobOutcome Done(JsonText? result = null) => new Success(result);

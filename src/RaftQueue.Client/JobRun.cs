@@ -47,14 +47,15 @@ public sealed class JobRun
     {
         get
         {
-            lock (_followUps) return _followUps.Count;
+            lock (_followUps)
+                return _followUps.Count;
         }
     }
 
     /// <summary>
-    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically with
-    /// that outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for any
-    /// queues.
+    /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically
+    /// with that outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for
+    /// any queues.
     /// </summary>
     public void Then(string queue, NewJob job) => Add(queue, job, ifDead: false);
 
@@ -72,8 +73,10 @@ public sealed class JobRun
     internal IReadOnlyList<FollowUp> FollowUpsFor(JobOutcome outcome)
     {
         bool isDead = IsPermanentFailure(outcome);
-        if (!isDead && !outcome.IsSuccess) return [];
-        lock (_followUps) return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
+        if (!isDead && !outcome.IsSuccess)
+            return [];
+        lock (_followUps)
+            return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
     }
 
     /// <summary>Discards the follow-ups that were requested after the first <paramref name="count"/>.</summary>
@@ -83,7 +86,8 @@ public sealed class JobRun
         {
             for (int i = _followUps.Count - 1; i >= count; i--)
             {
-                if (!(keepIfDead && _followUps[i].IfDead)) _followUps.RemoveAt(i);
+                if (!(keepIfDead && _followUps[i].IfDead))
+                    _followUps.RemoveAt(i);
             }
         }
     }
@@ -94,7 +98,8 @@ public sealed class JobRun
 
     private void Add(string queue, NewJob job, bool ifDead)
     {
-        lock (_followUps) _followUps.Add(new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()));
+        lock (_followUps)
+            _followUps.Add(new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()));
     }
 
     /// <summary>The context is that of the handler's call, so that enqueue filters see the handler's ambient state.</summary>

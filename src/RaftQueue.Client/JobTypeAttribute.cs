@@ -6,7 +6,9 @@ namespace RaftQueue.Client;
 /// arguments: <c>sync&lt;invoice&gt;</c>.
 /// </summary>
 [AttributeUsage(
-    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Interface, Inherited = false)]
+    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Interface,
+    Inherited = false
+)]
 public sealed class JobTypeAttribute : Attribute
 {
     /// <param name="name">1 to 128 characters, case-sensitive.</param>

@@ -35,37 +35,52 @@ public static class JobTypes
     internal static Type TypeOf<T>(T payload)
     {
         Type type = payload?.GetType() ?? typeof(T);
-        if (type == typeof(T)) return type;
+        if (type == typeof(T))
+            return type;
 
         // A proxy, such as a lazy-loading entity, has a generated name that no handler can be registered for.
-        while (type.Assembly.IsDynamic && type.BaseType is { } proxied) type = proxied;
+        while (type.Assembly.IsDynamic && type.BaseType is { } proxied)
+            type = proxied;
         return IsUserDefined(type) || typeof(T) == typeof(object) ? type : typeof(T);
     }
 
     /// <summary>The types that a base type lists with <see cref="JsonDerivedTypeAttribute"/>, by name.</summary>
-    internal static IReadOnlyDictionary<string, Type> DerivedTypesOf(Type type) => DerivedTypes.GetOrAdd(type, static type =>
-        type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(attribute => attribute.DerivedType)
-            .Where(derived => derived != type && HasName(derived))
-            .ToDictionary(derived => NameOf(derived)!, StringComparer.Ordinal));
+    internal static IReadOnlyDictionary<string, Type> DerivedTypesOf(Type type) =>
+        DerivedTypes.GetOrAdd(type, static type =>
+            type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
+                .Select(attribute => attribute.DerivedType)
+                .Where(derived => derived != type && HasName(derived))
+                .ToDictionary(derived => NameOf(derived)!, StringComparer.Ordinal)
+        );
 
     private static bool HasName(Type type) =>
         IsUserDefined(type)
-            || (ElementOf(type) is { } element ? HasName(element) : !IsGenerated(type) && type.GenericTypeArguments.Any(HasName));
+        || (ElementOf(type) is { } element ? HasName(element) : !IsGenerated(type) && type.GenericTypeArguments.Any(HasName));
 
     private static bool IsUserDefined(Type type) =>
-        !type.IsArray && type != typeof(JsonText) && !IsGenerated(type)
-        && type.Namespace is not "System" && type.Namespace?.StartsWith("System.", StringComparison.Ordinal) != true;
+        !type.IsArray
+        && type != typeof(JsonText)
+        && !IsGenerated(type)
+        && type.Namespace is not "System"
+        && type.Namespace?.StartsWith("System.", StringComparison.Ordinal) != true;
 
     private static bool IsGenerated(Type type) => type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
     /// <summary>The element type of an array or .NET collection. All of them have the same JSON, so they share a name.</summary>
     [UnconditionalSuppressMessage(
-        "Trimming", "IL2070", Justification = "The serializer enumerates the payload, which preserves the interface.")]
-    private static Type? ElementOf(Type type) => type == typeof(string) || IsUserDefined(type)
-        ? null
-        : type.GetInterfaces().Prepend(type)
-            .FirstOrDefault(candidate => candidate.IsGenericType && candidate.GetGenericTypeDefinition() == typeof(IEnumerable<>))
-            ?.GenericTypeArguments.FirstOrDefault(element => element != type);
+        "Trimming",
+        "IL2070",
+        Justification = "The serializer enumerates the payload, which preserves the interface."
+    )]
+    private static Type? ElementOf(Type type) =>
+        type == typeof(string) || IsUserDefined(type)
+            ? null
+            : type.GetInterfaces()
+                .Prepend(type)
+                .FirstOrDefault(candidate =>
+                    candidate.IsGenericType && candidate.GetGenericTypeDefinition() == typeof(IEnumerable<>)
+                )
+                ?.GenericTypeArguments.FirstOrDefault(element => element != type);
 
     private static string Format(Type type) =>
         ElementOf(type) is { } element ? Format(element) + "[]" : Format(type, type.GenericTypeArguments);
@@ -73,7 +88,8 @@ public static class JobTypes
     /// <summary>The type arguments of a nested type start with those of its declaring types.</summary>
     private static string Format(Type type, Type[] arguments)
     {
-        if (type.GetCustomAttribute<JobTypeAttribute>(inherit: false) is { } attribute) return attribute.Name + Format(arguments);
+        if (type.GetCustomAttribute<JobTypeAttribute>(inherit: false) is { } attribute)
+            return attribute.Name + Format(arguments);
         int outerCount = type.DeclaringType?.GetGenericArguments().Length ?? 0;
         string? scope = type.DeclaringType is { } outer ? Format(outer, arguments[..outerCount]) : type.Namespace;
         string name = type.Name.Split('`')[0] + Format(arguments[outerCount..]);
@@ -85,7 +101,8 @@ public static class JobTypes
 
     private static string Shorten(string name)
     {
-        if (name.Length <= MaxLength) return name;
+        if (name.Length <= MaxLength)
+            return name;
         string hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))[..HashLength];
         int kept = MaxLength - HashLength - 1;
         return $"{name[..(char.IsHighSurrogate(name[kept - 1]) ? kept - 1 : kept)]}~{hash}";

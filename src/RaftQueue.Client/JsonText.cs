@@ -13,7 +13,8 @@ namespace RaftQueue.Client;
 [JsonConverter(typeof(JsonTextConverter))]
 public readonly record struct JsonText
 {
-    internal const string NeedsReflection = "In trimmed or Native AOT applications, use the overload that accepts a JsonTypeInfo.";
+    internal const string NeedsReflection =
+        "In trimmed or Native AOT applications, use the overload that accepts a JsonTypeInfo.";
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -46,24 +47,27 @@ public readonly record struct JsonText
     private static JsonSerializerOptions DefaultOptions
     {
         [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-        get => field ??= new JsonSerializerOptions(JsonSerializerDefaults.Web)
-        {
-            RespectRequiredConstructorParameters = true,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableParametersOptional } },
-        };
+        get =>
+            field ??= new JsonSerializerOptions(JsonSerializerDefaults.Web)
+            {
+                RespectRequiredConstructorParameters = true,
+                TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableParametersOptional } },
+            };
     }
 
     private static void MakeNullableParametersOptional(JsonTypeInfo type)
     {
         foreach (JsonPropertyInfo property in type.Properties)
         {
-            if (property.AssociatedParameter is { IsNullable: true, IsMemberInitializer: false }) property.IsRequired = false;
+            if (property.AssociatedParameter is { IsNullable: true, IsMemberInitializer: false })
+                property.IsRequired = false;
         }
     }
 
     /// <summary>Serializes a value to JSON using reflection.</summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public static JsonText From<T>(T value, JsonSerializerOptions? options = null) => new(JsonSerializer.Serialize(value, options ?? DefaultOptions));
+    public static JsonText From<T>(T value, JsonSerializerOptions? options = null) =>
+        new(JsonSerializer.Serialize(value, options ?? DefaultOptions));
 
     /// <summary>Serializes a value to JSON using source-generated metadata.</summary>
     public static JsonText From<T>(T value, JsonTypeInfo<T> type) => new(JsonSerializer.Serialize(value, type));
@@ -119,7 +123,8 @@ public readonly record struct JsonText
     public bool TryGetString([NotNullWhen(true)] out string? value)
     {
         value = null;
-        if (!Text.StartsWith('"')) return false;
+        if (!Text.StartsWith('"'))
+            return false;
         value = JsonSerializer.Deserialize(Text, ClientJson.Relaxed.String);
         return value is not null;
     }
@@ -133,7 +138,8 @@ public readonly record struct JsonText
     public T? To<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Text, type);
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    internal object? To(Type type, JsonSerializerOptions? options) => JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
+    internal object? To(Type type, JsonSerializerOptions? options) =>
+        JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
 
     public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
 

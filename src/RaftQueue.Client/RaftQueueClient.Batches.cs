@@ -40,21 +40,31 @@ public sealed partial class RaftQueueClient
     /// <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
     public async Task<EnqueuedJob> BatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, NewJob continuation, string? idempotencyKey = null, CancellationToken cancellationToken = default)
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        NewJob continuation,
+        string? idempotencyKey = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(jobs);
         ArgumentNullException.ThrowIfNull(continuation);
         List<string> dependsOn = [.. continuation.DependsOn ?? []];
-        if (dependsOn.Count + jobs.Count > MaxDependencies) throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
+        if (dependsOn.Count + jobs.Count > MaxDependencies)
+            throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
         string lastQueue = continuation.Queue ?? queue;
         NewJob last = continuation with { Queue = null };
-        if (jobs.Count == 0) return await EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+        if (jobs.Count == 0)
+            return await EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
         if (lastQueue == queue && SplitIntoRequests([.. jobs, last]).Count == 1)
         {
             string[] names = [.. jobs.Select((_, i) => i.ToString(CultureInfo.InvariantCulture))];
             last = last with { DependsOn = [.. dependsOn, .. names.Select(name => "#" + name)] };
             NewJob[] all = [.. jobs.Select((job, i) => job with { Ref = names[i] }), last];
-            return (await EnqueueBatchAsync(queue, all, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false))[^1];
+            return (
+                await EnqueueBatchAsync(queue, all, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false)
+            )[^1];
         }
 
         int before = dependsOn.Count;
@@ -63,15 +73,35 @@ public sealed partial class RaftQueueClient
             foreach ((int i, IReadOnlyList<NewJob> part) in SplitIntoRequests(jobs).Index())
             {
                 string? key = idempotencyKey is null ? null : $"{idempotencyKey}:{i}";
-                dependsOn.AddRange((await EnqueueBatchAsync(queue, part, key, cancellationToken: cancellationToken).ConfigureAwait(false)).Select(job => job.Id));
+                dependsOn.AddRange(
+                    (
+                        await EnqueueBatchAsync(queue, part, key, cancellationToken: cancellationToken).ConfigureAwait(false)
+                    ).Select(job => job.Id)
+                );
             }
 
-            return await EnqueueAsync(lastQueue, last with { DependsOn = dependsOn }, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+            return await EnqueueAsync(
+                    lastQueue,
+                    last with
+                    {
+                        DependsOn = dependsOn,
+                    },
+                    idempotencyKey,
+                    cancellationToken: cancellationToken
+                )
+                .ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
         {
-            string text = $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not: {exception.Message}";
-            throw new RaftQueueException(exception.Code, text, exception) { Status = exception.Status, RetryAfter = exception.RetryAfter, IsOutcomeUnknown = true };
+            string text =
+                $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not: "
+                + $"{exception.Message}";
+            throw new RaftQueueException(exception.Code, text, exception)
+            {
+                Status = exception.Status,
+                RetryAfter = exception.RetryAfter,
+                IsOutcomeUnknown = true,
+            };
         }
     }
 
@@ -88,8 +118,22 @@ public sealed partial class RaftQueueClient
     /// The server rejected the job, for example because <paramref name="jobId"/> does not exist, or could not be reached in time.
     /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> ContinueWithAsync<T>(string jobId, string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAsync(queue, payload, (options ?? new NewJob()) with { DependsOn = [.. options?.DependsOn ?? [], jobId] }, cancellationToken);
+    public Task<EnqueuedJob> ContinueWithAsync<T>(
+        string jobId,
+        string queue,
+        T payload,
+        NewJob? options = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        EnqueueAsync(
+            queue,
+            payload,
+            (options ?? new NewJob()) with
+            {
+                DependsOn = [.. options?.DependsOn ?? [], jobId],
+            },
+            cancellationToken
+        );
 
     /// <summary>Splits the jobs into chunks that each fit into one request.</summary>
     private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)

@@ -12,7 +12,10 @@ public sealed partial class RaftQueueClient
     /// The node cannot become the leader now (<c>wrong_state</c>) or does not exist (<c>invalid_request</c>).
     /// </exception>
     public Task MoveLeaderAsync(int node, int? shard = null, CancellationToken cancellationToken = default) =>
-        _api.SendAsync(Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null), cancellationToken);
+        _api.SendAsync(
+            Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null),
+            cancellationToken
+        );
 
     /// <summary>
     /// Adds a node to the cluster. The node joins as a learner and is promoted to a voter once it has caught up (see

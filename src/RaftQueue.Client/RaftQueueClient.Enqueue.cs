@@ -37,13 +37,29 @@ public sealed partial class RaftQueueClient
     /// </exception>
     [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
     public Task<EnqueuedJob> EnqueueAsync(
-        string queue, NewJob job, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancellationToken = default) =>
-        _options.EnqueueFilter is null ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken) : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancellationToken);
+        string queue,
+        NewJob job,
+        string? idempotencyKey = null,
+        TimeSpan? wait = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        _options.EnqueueFilter is null
+            ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken)
+            : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancellationToken);
 
-    private async Task<EnqueuedJob> FilterAndSendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
+    private async Task<EnqueuedJob> FilterAndSendAsync(
+        string queue,
+        NewJob job,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    )
     {
-        IReadOnlyList<EnqueuedJob> enqueued = await FilterAsync(
-            queue, [job], async context => context.Enqueued = [await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancellationToken).ConfigureAwait(false)])
+        IReadOnlyList<EnqueuedJob> enqueued = await FilterAsync(queue, [job], async context =>
+                context.Enqueued = [
+                    await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancellationToken).ConfigureAwait(false),
+                ]
+            )
             .ConfigureAwait(false);
         return enqueued[0];
     }
@@ -53,15 +69,18 @@ public sealed partial class RaftQueueClient
     /// </summary>
     internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
-        if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested) return outcome;
+        if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested)
+            return outcome;
         var followUps = new List<NewJob>();
         try
         {
             foreach ((NewJob job, _, ExecutionContext? context) in requested)
             {
                 Task<NewJob> completing = null!;
-                if (context is null) completing = PrepareAsync(job);
-                else ExecutionContext.Run(context, _ => completing = PrepareAsync(job), null);
+                if (context is null)
+                    completing = PrepareAsync(job);
+                else
+                    ExecutionContext.Run(context, _ => completing = PrepareAsync(job), null);
                 followUps.Add(await completing.ConfigureAwait(false));
             }
         }
@@ -71,7 +90,10 @@ public sealed partial class RaftQueueClient
                 .ConfigureAwait(false);
         }
 
-        return outcome with { FollowUps = followUps };
+        return outcome with
+        {
+            FollowUps = followUps,
+        };
     }
 
     /// <summary>
@@ -92,37 +114,57 @@ public sealed partial class RaftQueueClient
     internal async Task<NewJob> PrepareAsync(NewJob job)
     {
         IReadOnlyList<NewJob> filtered = await FilterAsync(job.Queue!, [job], static context =>
-        {
-            context.Enqueued = [];
-            return Task.FromResult(context.Jobs);
-        }).ConfigureAwait(false);
+            {
+                context.Enqueued = [];
+                return Task.FromResult(context.Jobs);
+            })
+            .ConfigureAwait(false);
         return AddMetadata(filtered[0]) with { Queue = job.Queue };
     }
 
     /// <summary>Runs <paramref name="send"/> inside the enqueue filters and returns its result.</summary>
-    private async Task<IReadOnlyList<T>> FilterAsync<T>(string queue, IReadOnlyList<NewJob> jobs, Func<EnqueueContext, Task<IReadOnlyList<T>>> send)
+    private async Task<IReadOnlyList<T>> FilterAsync<T>(
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        Func<EnqueueContext, Task<IReadOnlyList<T>>> send
+    )
     {
         var context = new EnqueueContext(queue, jobs);
-        if (_options.EnqueueFilter is not { } around) return await send(context).ConfigureAwait(false);
+        if (_options.EnqueueFilter is not { } around)
+            return await send(context).ConfigureAwait(false);
         IReadOnlyList<T>? sent = null;
         await around(context, async () =>
-        {
-            int count = context.Jobs.Count;
-            if (count != jobs.Count) throw new InvalidOperationException($"An enqueue filter changed the number of jobs from {jobs.Count} to {count}.");
-            sent = await send(context).ConfigureAwait(false);
-        }).ConfigureAwait(false);
-        return sent ?? throw new InvalidOperationException("An enqueue filter returned without enqueuing the jobs or throwing an exception.");
+            {
+                int count = context.Jobs.Count;
+                if (count != jobs.Count)
+                    throw new InvalidOperationException(
+                        $"An enqueue filter changed the number of jobs from {jobs.Count} to {count}."
+                    );
+                sent = await send(context).ConfigureAwait(false);
+            })
+            .ConfigureAwait(false);
+        return sent
+            ?? throw new InvalidOperationException(
+                "An enqueue filter returned without enqueuing the jobs or throwing an exception."
+            );
     }
 
-    private async Task<EnqueuedJob> SendAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
+    private async Task<EnqueuedJob> SendAsync(
+        string queue,
+        NewJob job,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    )
     {
         using Activity? span = Telemetry.StartSend(queue);
         job = AddMetadata(job, idempotencyKey);
 
         // A ref is scoped to one request: in a shared request it would connect the jobs of unrelated callers.
-        EnqueuedJob enqueued = idempotencyKey is null && wait is null && !job.UsesRefs
-            ? await GetBatcher(queue).SendAsync(job, cancellationToken).ConfigureAwait(false)
-            : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
+        EnqueuedJob enqueued =
+            idempotencyKey is null && wait is null && !job.UsesRefs
+                ? await GetBatcher(queue).SendAsync(job, cancellationToken).ConfigureAwait(false)
+                : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
         span?.SetTag("messaging.message.id", enqueued.Id);
         Telemetry.CountSent(queue, 1);
         return enqueued;
@@ -134,17 +176,20 @@ public sealed partial class RaftQueueClient
     /// </summary>
     private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {
-        if (_options.Source is { } source && job.Source is null) job = job with { Source = source };
+        if (_options.Source is { } source && job.Source is null)
+            job = job with { Source = source };
         return idempotencyKey is null ? Telemetry.WithTrace(job) : job;
     }
 
     private RequestBatcher<NewJob, EnqueuedJob> GetBatcher(string queue) =>
         _enqueues.GetOrAdd(
             queue,
-            static (name, client) => new(
-                MaxJobs, MaxBytes, client._options.MaxBatchWait, Length,
-                (jobs, isSplit) => client.SendSharedRequestAsync(name, jobs, isSplit)),
-            this);
+            static (name, client) =>
+                new(MaxJobs, MaxBytes, client._options.MaxBatchWait, Length, (jobs, isSplit) =>
+                    client.SendSharedRequestAsync(name, jobs, isSplit)
+                ),
+            this
+        );
 
     private async Task<IReadOnlyList<EnqueuedJob>> SendSharedRequestAsync(string queue, IReadOnlyList<NewJob> jobs, bool isSplit)
     {
@@ -158,28 +203,69 @@ public sealed partial class RaftQueueClient
 
     private static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
 
-    private Task<EnqueuedJob> EnqueueOneAsync(string queue, NewJob job, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken) =>
-        _api.SendAsync(EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait), ClientJson.Default.EnqueuedJob, cancellationToken);
+    private Task<EnqueuedJob> EnqueueOneAsync(
+        string queue,
+        NewJob job,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    ) =>
+        _api.SendAsync(
+            EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait),
+            ClientJson.Default.EnqueuedJob,
+            cancellationToken
+        );
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueAllAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    )
     {
-        ApiRequest request = EnqueueRequest(queue, new EnqueueBatchRequest(jobs), ClientJson.Relaxed.EnqueueBatchRequest, idempotencyKey, wait);
+        ApiRequest request = EnqueueRequest(
+            queue,
+            new EnqueueBatchRequest(jobs),
+            ClientJson.Relaxed.EnqueueBatchRequest,
+            idempotencyKey,
+            wait
+        );
         return (await _api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(ReplyReader.Enqueued);
     }
 
     /// <summary>Enqueues jobs atomically and in order. A batch can contain at most 1,000 jobs and 8 MiB.</summary>
     /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
     public Task<IReadOnlyList<EnqueuedJob>> EnqueueBatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey = null, TimeSpan? wait = null, CancellationToken cancellationToken = default) =>
-        FilterAsync(queue, jobs, async context => context.Enqueued = await SendBatchAsync(queue, context.Jobs, idempotencyKey, wait, cancellationToken).ConfigureAwait(false));
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        string? idempotencyKey = null,
+        TimeSpan? wait = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        FilterAsync(queue, jobs, async context =>
+            context.Enqueued = await SendBatchAsync(queue, context.Jobs, idempotencyKey, wait, cancellationToken)
+                .ConfigureAwait(false)
+        );
 
     private async Task<IReadOnlyList<EnqueuedJob>> SendBatchAsync(
-        string queue, IReadOnlyList<NewJob> jobs, string? idempotencyKey, TimeSpan? wait, CancellationToken cancellationToken)
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    )
     {
         using Activity? span = Telemetry.StartSend(queue);
         span?.SetTag("messaging.batch.message_count", jobs.Count);
-        IReadOnlyList<EnqueuedJob> enqueued = await EnqueueAllAsync(queue, [.. jobs.Select(job => AddMetadata(job, idempotencyKey))], idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<EnqueuedJob> enqueued = await EnqueueAllAsync(
+                queue,
+                [.. jobs.Select(job => AddMetadata(job, idempotencyKey))],
+                idempotencyKey,
+                wait,
+                cancellationToken
+            )
+            .ConfigureAwait(false);
         Telemetry.CountSent(queue, jobs.Count);
         return enqueued;
     }
@@ -187,10 +273,20 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Enqueues a batch that is already serialized, bypassing the filters. Does not wait for capacity in a full queue.
     /// </summary>
-    internal async Task EnqueueBatchAsync(string queue, byte[] batch, int count, string? idempotencyKey, CancellationToken cancellationToken)
+    internal async Task EnqueueBatchAsync(
+        string queue,
+        byte[] batch,
+        int count,
+        string? idempotencyKey,
+        CancellationToken cancellationToken
+    )
     {
         string path = $"v1/queues/{Uri.EscapeDataString(queue)}/jobs?waitMs=0";
-        await _api.SendAsync(new ApiRequest(HttpMethod.Post, path) { Body = batch, IdempotencyKey = idempotencyKey ?? NewKey() }, cancellationToken).ConfigureAwait(false);
+        await _api.SendAsync(
+                new ApiRequest(HttpMethod.Post, path) { Body = batch, IdempotencyKey = idempotencyKey ?? NewKey() },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
         Telemetry.CountSent(queue, count);
     }
 
@@ -204,15 +300,29 @@ public sealed partial class RaftQueueClient
     /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
     /// <exception cref="RaftQueueException">The server rejected the job, or could not be reached in time.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAsync(queue, ToJob(payload, options), cancellationToken: cancellationToken);
+    public Task<EnqueuedJob> EnqueueAsync<T>(
+        string queue,
+        T payload,
+        NewJob? options = null,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(queue, ToJob(payload, options), cancellationToken: cancellationToken);
 
     /// <summary>Enqueues an object as a JSON payload, using source-generated serialization.</summary>
     /// <exception cref="NotSupportedException">
     /// The payload has a derived type that the serializer context does not include.
     /// </exception>
-    public Task<EnqueuedJob> EnqueueAsync<T>(string queue, T payload, JsonTypeInfo<T> type, NewJob? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAsync(queue, ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options), cancellationToken: cancellationToken);
+    public Task<EnqueuedJob> EnqueueAsync<T>(
+        string queue,
+        T payload,
+        JsonTypeInfo<T> type,
+        NewJob? options = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        EnqueueAsync(
+            queue,
+            ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options),
+            cancellationToken: cancellationToken
+        );
 
     /// <summary>
     /// Deserializes the payload of a job that was enqueued with
@@ -223,8 +333,10 @@ public sealed partial class RaftQueueClient
     public T ReadPayload<T>(Job job)
     {
         Type type = JobTypes.DerivedTypesOf(typeof(T)).GetValueOrDefault(job.Type ?? "", typeof(T));
-        return (T)((job.Payload ?? default).To(type, _options.Json)
-            ?? throw new JsonException($"Job {job.Id} of queue {job.Queue} has no payload; a {typeof(T).Name} was expected."));
+        return (T)(
+            (job.Payload ?? default).To(type, _options.Json)
+            ?? throw new JsonException($"Job {job.Id} of queue {job.Queue} has no payload; a {typeof(T).Name} was expected.")
+        );
     }
 
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
@@ -237,9 +349,18 @@ public sealed partial class RaftQueueClient
         return options with { Payload = payload, Type = options.Type ?? JobTypes.NameOf(type) };
     }
 
-    private static ApiRequest EnqueueRequest<T>(string queue, T body, JsonTypeInfo<T> type, string? idempotencyKey, TimeSpan? wait)
+    private static ApiRequest EnqueueRequest<T>(
+        string queue,
+        T body,
+        JsonTypeInfo<T> type,
+        string? idempotencyKey,
+        TimeSpan? wait
+    )
     {
         string query = wait is { } time ? $"?waitMs={MillisecondsConverter.ToMilliseconds(time)}" : "";
-        return Post($"v1/queues/{Uri.EscapeDataString(queue)}/jobs{query}", body, type, idempotencyKey ?? NewKey()) with { Wait = wait ?? default };
+        return Post($"v1/queues/{Uri.EscapeDataString(queue)}/jobs{query}", body, type, idempotencyKey ?? NewKey()) with
+        {
+            Wait = wait ?? default,
+        };
     }
 }

@@ -20,26 +20,41 @@ public sealed partial class RaftQueueClient
     /// <param name="after">If set, the stream starts after the event with this <see cref="JobEvent.Id"/>.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
     /// <exception cref="RaftQueueException">No server responded within <see cref="RaftQueueClientOptions.RetryFor"/>.</exception>
-    public async IAsyncEnumerable<JobEvent> WatchAsync(string? queue = null, string? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<JobEvent> WatchAsync(
+        string? queue = null,
+        string? after = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         string path = "v1/events" + (queue is null ? "" : "?queue=" + Uri.EscapeDataString(queue));
         while (true)
         {
-            ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { IsStream = true, LastEventId = after }, cancellationToken).ConfigureAwait(false);
+            ApiResponse response = await _api.SendAsync(
+                    new ApiRequest(HttpMethod.Get, path) { IsStream = true, LastEventId = after },
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
             using var reader = new StreamReader(response.Stream!);
             string? id = after;
             bool isGap = false;
             while (await ReadLineAsync(reader, cancellationToken).ConfigureAwait(false) is { } line)
             {
-                if (line.StartsWith("id: ", StringComparison.Ordinal)) id = line[4..];
-                if (line == "event: gap") isGap = true;
+                if (line.StartsWith("id: ", StringComparison.Ordinal))
+                    id = line[4..];
+                if (line == "event: gap")
+                    isGap = true;
                 if (line.StartsWith("data: ", StringComparison.Ordinal))
                 {
                     after = id;
-                    yield return JsonSerializer.Deserialize(line.AsSpan(6), ClientJson.Default.JobEvent)! with { Id = id!, IsGap = isGap };
+                    yield return JsonSerializer.Deserialize(line.AsSpan(6), ClientJson.Default.JobEvent)! with
+                    {
+                        Id = id!,
+                        IsGap = isGap,
+                    };
                 }
 
-                if (line.Length > 0) continue;
+                if (line.Length > 0)
+                    continue;
                 after = id; // An id without an event marks how far the server has scanned.
                 isGap = false;
             }
@@ -57,7 +72,8 @@ public sealed partial class RaftQueueClient
         {
             return await reader.ReadLineAsync(timeout.Token).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             return null;
         }

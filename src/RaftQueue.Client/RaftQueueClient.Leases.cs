@@ -11,36 +11,52 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Marks a job as succeeded. Concurrent calls are batched into shared requests, as are calls to the other lease operations.
     /// </summary>
-    public Task<LeaseResult> AckAsync(string token, JsonText? result = null, CancellationToken cancellationToken = default) => AckAsync(new Ack(token, result), cancellationToken);
+    public Task<LeaseResult> AckAsync(string token, JsonText? result = null, CancellationToken cancellationToken = default) =>
+        AckAsync(new Ack(token, result), cancellationToken);
 
     /// <summary>Marks a job as succeeded and enqueues its follow-up jobs.</summary>
-    public Task<LeaseResult> AckAsync(Ack ack, CancellationToken cancellationToken = default) => _ack.SendAsync(ack, cancellationToken);
+    public Task<LeaseResult> AckAsync(Ack ack, CancellationToken cancellationToken = default) =>
+        _ack.SendAsync(ack, cancellationToken);
 
     /// <summary>Marks jobs as succeeded. Items without a definite result are retried for up to <c>WorkerRetryFor</c>.</summary>
-    public Task<IReadOnlyList<LeaseResult>> AckAsync(IReadOnlyList<Ack> acks, CancellationToken cancellationToken = default) => _ack.SendAsync(acks, cancellationToken);
+    public Task<IReadOnlyList<LeaseResult>> AckAsync(IReadOnlyList<Ack> acks, CancellationToken cancellationToken = default) =>
+        _ack.SendAsync(acks, cancellationToken);
 
     /// <summary>Marks the current attempt of a job as failed.</summary>
-    public Task<LeaseResult> NackAsync(Nack nack, CancellationToken cancellationToken = default) => _nack.SendAsync(nack, cancellationToken);
+    public Task<LeaseResult> NackAsync(Nack nack, CancellationToken cancellationToken = default) =>
+        _nack.SendAsync(nack, cancellationToken);
 
     /// <summary>Marks the current attempts of several jobs as failed.</summary>
-    public Task<IReadOnlyList<LeaseResult>> NackAsync(IReadOnlyList<Nack> nacks, CancellationToken cancellationToken = default) => _nack.SendAsync(nacks, cancellationToken);
+    public Task<IReadOnlyList<LeaseResult>> NackAsync(IReadOnlyList<Nack> nacks, CancellationToken cancellationToken = default) =>
+        _nack.SendAsync(nacks, cancellationToken);
 
     /// <summary>Extends a lease.</summary>
-    public Task<LeaseResult> ExtendAsync(Extend extend, CancellationToken cancellationToken = default) => _extend.SendAsync(extend, cancellationToken);
+    public Task<LeaseResult> ExtendAsync(Extend extend, CancellationToken cancellationToken = default) =>
+        _extend.SendAsync(extend, cancellationToken);
 
     /// <summary>Extends several leases.</summary>
-    public Task<IReadOnlyList<LeaseResult>> ExtendAsync(IReadOnlyList<Extend> extends, CancellationToken cancellationToken = default) => _extend.SendAsync(extends, cancellationToken);
+    public Task<IReadOnlyList<LeaseResult>> ExtendAsync(
+        IReadOnlyList<Extend> extends,
+        CancellationToken cancellationToken = default
+    ) => _extend.SendAsync(extends, cancellationToken);
 
     /// <summary>Releases a job back to its queue without counting the attempt.</summary>
-    public Task<LeaseResult> ReleaseAsync(Release release, CancellationToken cancellationToken = default) => _release.SendAsync(release, cancellationToken);
+    public Task<LeaseResult> ReleaseAsync(Release release, CancellationToken cancellationToken = default) =>
+        _release.SendAsync(release, cancellationToken);
 
     /// <summary>Releases several jobs back to their queues without counting the attempts.</summary>
-    public Task<IReadOnlyList<LeaseResult>> ReleaseAsync(IReadOnlyList<Release> releases, CancellationToken cancellationToken = default) => _release.SendAsync(releases, cancellationToken);
+    public Task<IReadOnlyList<LeaseResult>> ReleaseAsync(
+        IReadOnlyList<Release> releases,
+        CancellationToken cancellationToken = default
+    ) => _release.SendAsync(releases, cancellationToken);
 
     /// <summary>Marks a run as succeeded and schedules the same job to run again.</summary>
-    public Task<LeaseResult> RescheduleAsync(Reschedule reschedule, CancellationToken cancellationToken = default) => _reschedule.SendAsync(reschedule, cancellationToken);
+    public Task<LeaseResult> RescheduleAsync(Reschedule reschedule, CancellationToken cancellationToken = default) =>
+        _reschedule.SendAsync(reschedule, cancellationToken);
 
     /// <summary>Marks several runs as succeeded and schedules the same jobs to run again.</summary>
-    public Task<IReadOnlyList<LeaseResult>> RescheduleAsync(IReadOnlyList<Reschedule> reschedules, CancellationToken cancellationToken = default) =>
-        _reschedule.SendAsync(reschedules, cancellationToken);
+    public Task<IReadOnlyList<LeaseResult>> RescheduleAsync(
+        IReadOnlyList<Reschedule> reschedules,
+        CancellationToken cancellationToken = default
+    ) => _reschedule.SendAsync(reschedules, cancellationToken);
 }

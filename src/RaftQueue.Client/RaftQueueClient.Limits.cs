@@ -21,15 +21,30 @@ public sealed partial class RaftQueueClient
     /// Neither a concurrency nor a rate was given, or the name is invalid (<c>invalid_request</c>).
     /// </exception>
     public Task<LimitInfo> PutLimitAsync(
-        string name, long? concurrency = null, QueueRate? rate = null, LimitScope scope = LimitScope.Shard, CancellationToken cancellationToken = default)
+        string name,
+        long? concurrency = null,
+        QueueRate? rate = null,
+        LimitScope scope = LimitScope.Shard,
+        CancellationToken cancellationToken = default
+    )
     {
-        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new LimitRequest(concurrency, rate, scope), ClientJson.Default.LimitRequest);
-        return _api.SendAsync(new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body }, ClientJson.Default.LimitInfo, cancellationToken);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(
+            new LimitRequest(concurrency, rate, scope),
+            ClientJson.Default.LimitRequest
+        );
+        return _api.SendAsync(
+            new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body },
+            ClientJson.Default.LimitInfo,
+            cancellationToken
+        );
     }
 
     /// <summary>Returns all named limits, ordered by name.</summary>
     public async Task<IReadOnlyList<LimitInfo>> GetLimitsAsync(CancellationToken cancellationToken = default) =>
-        await PagesAsync("v1/limits?limit=1000", cancellationToken).SelectMany(page => page.Limits!).ToListAsync(cancellationToken).ConfigureAwait(false);
+        await PagesAsync("v1/limits?limit=1000", cancellationToken)
+            .SelectMany(page => page.Limits!)
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Returns a named limit and its number of running jobs, or null if no limit has exactly this name.</summary>
     public Task<LimitInfo?> GetLimitAsync(string name, CancellationToken cancellationToken = default) =>
@@ -38,7 +53,8 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Deletes a named limit, so that it no longer restricts any jobs. Returns false if the limit does not exist.
     /// </summary>
-    public Task<bool> DeleteLimitAsync(string name, CancellationToken cancellationToken = default) => DeleteAsync(LimitPath(name), "not_found", cancellationToken);
+    public Task<bool> DeleteLimitAsync(string name, CancellationToken cancellationToken = default) =>
+        DeleteAsync(LimitPath(name), "not_found", cancellationToken);
 
     private static string LimitPath(string name) => "v1/limits/" + Uri.EscapeDataString(name);
 }

@@ -10,19 +10,32 @@ public sealed partial class RaftQueueClient
     public Task<ScheduleInfo> PutScheduleAsync(string name, NewSchedule schedule, CancellationToken cancellationToken = default)
     {
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(schedule, ClientJson.Relaxed.NewSchedule);
-        return _api.SendAsync(new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = body }, ClientJson.Default.ScheduleInfo, cancellationToken);
+        return _api.SendAsync(
+            new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = body },
+            ClientJson.Default.ScheduleInfo,
+            cancellationToken
+        );
     }
 
     /// <summary>Returns all schedules, ordered by name.</summary>
     public async Task<IReadOnlyList<ScheduleInfo>> GetSchedulesAsync(CancellationToken cancellationToken = default) =>
-        await PagesAsync("v1/schedules?limit=1000", cancellationToken).SelectMany(page => page.Schedules!).ToListAsync(cancellationToken).ConfigureAwait(false);
+        await PagesAsync("v1/schedules?limit=1000", cancellationToken)
+            .SelectMany(page => page.Schedules!)
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Returns a schedule, or null if it does not exist.</summary>
     public Task<ScheduleInfo?> GetScheduleAsync(string name, CancellationToken cancellationToken = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Get, SchedulePath(name)), "schedule_not_found", ClientJson.Default.ScheduleInfo, cancellationToken);
+        FindAsync(
+            new ApiRequest(HttpMethod.Get, SchedulePath(name)),
+            "schedule_not_found",
+            ClientJson.Default.ScheduleInfo,
+            cancellationToken
+        );
 
     /// <summary>Deletes a schedule, but not the jobs that it created. Returns false if the schedule does not exist.</summary>
-    public Task<bool> DeleteScheduleAsync(string name, CancellationToken cancellationToken = default) => DeleteAsync(SchedulePath(name), "schedule_not_found", cancellationToken);
+    public Task<bool> DeleteScheduleAsync(string name, CancellationToken cancellationToken = default) =>
+        DeleteAsync(SchedulePath(name), "schedule_not_found", cancellationToken);
 
     /// <summary>
     /// Pauses a schedule until <see cref="ResumeScheduleAsync"/> is called. Runs that are due while it is paused are skipped.

@@ -17,7 +17,8 @@ public sealed partial class RaftQueueClient : IDisposable
     private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10); // Matches the server's timeout.
 
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
-    private const string SummaryFields = "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
+    private const string SummaryFields =
+        "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
         + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
 
     private readonly RaftQueueClientOptions _options;
@@ -29,18 +30,40 @@ public sealed partial class RaftQueueClient : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _api = new ApiClient(options);
-        _ack = new(_api, options, "ack", acks => new LeaseItems { Acks = acks }, ack => (ack.Result?.Text.Length ?? 0) + Length(ack.Then));
-        _nack = new(_api, options, "nack", nacks => new LeaseItems { Nacks = nacks }, nack => (nack.Error?.Length ?? 0) + Length(nack.Then));
-        _extend = new(_api, options, "extend", extends => new LeaseItems { Extends = extends }, extend => extend.Progress?.Text.Length ?? 0);
+        _ack = new(
+            _api,
+            options,
+            "ack",
+            acks => new LeaseItems { Acks = acks },
+            ack => (ack.Result?.Text.Length ?? 0) + Length(ack.Then)
+        );
+        _nack = new(
+            _api,
+            options,
+            "nack",
+            nacks => new LeaseItems { Nacks = nacks },
+            nack => (nack.Error?.Length ?? 0) + Length(nack.Then)
+        );
+        _extend = new(
+            _api,
+            options,
+            "extend",
+            extends => new LeaseItems { Extends = extends },
+            extend => extend.Progress?.Text.Length ?? 0
+        );
         _release = new(_api, options, "release", releases => new LeaseItems { Releases = releases }, _ => 0);
-        _reschedule = new(_api, options, "reschedule", again => new LeaseItems { Reschedules = again }, again => (again.Payload?.Text.Length ?? 0) + Length(again.Then));
+        _reschedule = new(
+            _api,
+            options,
+            "reschedule",
+            again => new LeaseItems { Reschedules = again },
+            again => (again.Payload?.Text.Length ?? 0) + Length(again.Then)
+        );
     }
 
     /// <summary>Creates a client for the given servers with default options.</summary>
     public RaftQueueClient(params IReadOnlyList<Uri> servers)
-        : this(new RaftQueueClientOptions { Servers = servers })
-    {
-    }
+        : this(new RaftQueueClientOptions { Servers = servers }) { }
 
     /// <inheritdoc cref="ApiClient.LastResponseAt"/>
     internal long LastResponseAt => _api.LastResponseAt;
@@ -77,16 +100,22 @@ public sealed partial class RaftQueueClient : IDisposable
         {
             return await SendLeaseRequestAsync(keyed, cancellationToken).ConfigureAwait(false);
         }
-        catch (RaftQueueException exception) when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
+        catch (RaftQueueException exception)
+            when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
             // An idempotency key is only allowed if all queues belong to one shard.
-            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), cancellationToken).ConfigureAwait(false);
+            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), cancellationToken)
+                .ConfigureAwait(false);
             _leasesFromSeveralShards = true;
             return reply;
         }
         catch (OperationCanceledException) when (key is not null && keyed.WasSent && cancellationToken.IsCancellationRequested)
         {
-            throw new OperationCanceledException("The lease request was cancelled.", await ReleaseGrantedJobsAsync(request, key).ConfigureAwait(false), cancellationToken);
+            throw new OperationCanceledException(
+                "The lease request was cancelled.",
+                await ReleaseGrantedJobsAsync(request, key).ConfigureAwait(false),
+                cancellationToken
+            );
         }
     }
 
@@ -97,7 +126,12 @@ public sealed partial class RaftQueueClient : IDisposable
     public Task<Job?> GetJobAsync(string id, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
         string path = JobPath(id) + (wait > TimeSpan.Zero ? $"?waitMs={MillisecondsConverter.ToMilliseconds(wait)}" : "");
-        return FindAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, "job_not_found", ClientJson.Default.Job, cancellationToken);
+        return FindAsync(
+            new ApiRequest(HttpMethod.Get, path) { Wait = wait },
+            "job_not_found",
+            ClientJson.Default.Job,
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -117,9 +151,18 @@ public sealed partial class RaftQueueClient : IDisposable
     /// The job is leased, or a due time was given for a finished job (<c>wrong_state</c>); or the job has a different version
     /// (<c>version_mismatch</c>).
     /// </exception>
-    public Task<Job?> ChangeAsync(string id, JobChange change, long? ifVersion = null, CancellationToken cancellationToken = default)
+    public Task<Job?> ChangeAsync(
+        string id,
+        JobChange change,
+        long? ifVersion = null,
+        CancellationToken cancellationToken = default
+    )
     {
-        ApiRequest request = Post(JobPath(id), change, ClientJson.Relaxed.JobChange, NewKey()) with { Method = HttpMethod.Patch, IfVersion = ifVersion };
+        ApiRequest request = Post(JobPath(id), change, ClientJson.Relaxed.JobChange, NewKey()) with
+        {
+            Method = HttpMethod.Patch,
+            IfVersion = ifVersion,
+        };
         return FindAsync(request, "job_not_found", ClientJson.Default.Job, cancellationToken);
     }
 
@@ -130,19 +173,26 @@ public sealed partial class RaftQueueClient : IDisposable
     /// The job is not finished (<c>wrong_state</c>), or another job now holds its unique key (<c>unique_conflict</c>).
     /// </exception>
     public Task<Job?> RetryAsync(string id, CancellationToken cancellationToken = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() }, "job_not_found", ClientJson.Default.Job, cancellationToken);
+        FindAsync(
+            new ApiRequest(HttpMethod.Post, JobPath(id) + "/retry") { IdempotencyKey = NewKey() },
+            "job_not_found",
+            ClientJson.Default.Job,
+            cancellationToken
+        );
 
     /// <summary>
     /// Deletes all jobs in a queue that are not leased. Returns an operation id for <see cref="GetOperationAsync"/>, or null if
     /// the queue does not exist.
     /// </summary>
-    public Task<string?> PurgeAsync(string queue, CancellationToken cancellationToken = default) => StartOperationAsync(queue, "purge", cancellationToken);
+    public Task<string?> PurgeAsync(string queue, CancellationToken cancellationToken = default) =>
+        StartOperationAsync(queue, "purge", cancellationToken);
 
     /// <summary>
     /// Makes the dead jobs in a queue ready again and resets their attempt counts. Returns an operation id for
     /// <see cref="GetOperationAsync"/>, or null if the queue does not exist.
     /// </summary>
-    public Task<string?> RedriveAsync(string queue, CancellationToken cancellationToken = default) => StartOperationAsync(queue, "redrive", cancellationToken);
+    public Task<string?> RedriveAsync(string queue, CancellationToken cancellationToken = default) =>
+        StartOperationAsync(queue, "redrive", cancellationToken);
 
     /// <summary>
     /// Pauses a queue, so that none of its jobs are leased until <see cref="ResumeAsync"/> is called. Other operations are
@@ -160,21 +210,44 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <summary>
     /// Updates the settings of a queue, creating the queue if necessary. Settings that are null keep their current values.
     /// </summary>
-    public Task<QueueInfo> ChangeQueueAsync(string queue, QueueSettings settings, CancellationToken cancellationToken = default) =>
-        SetQueueAsync(HttpMethod.Patch, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancellationToken);
+    public Task<QueueInfo> ChangeQueueAsync(
+        string queue,
+        QueueSettings settings,
+        CancellationToken cancellationToken = default
+    ) =>
+        SetQueueAsync(
+            HttpMethod.Patch,
+            queue,
+            JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings),
+            cancellationToken
+        );
 
     /// <summary>
     /// Replaces all settings of a queue, creating the queue if necessary. Settings that are null are reset to their defaults.
     /// </summary>
     public Task<QueueInfo> PutQueueAsync(string queue, QueueSettings settings, CancellationToken cancellationToken = default) =>
-        SetQueueAsync(HttpMethod.Put, queue, JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings), cancellationToken);
+        SetQueueAsync(
+            HttpMethod.Put,
+            queue,
+            JsonSerializer.SerializeToUtf8Bytes(settings, ClientJson.Relaxed.QueueSettings),
+            cancellationToken
+        );
 
     /// <summary>Applies a JSON merge patch (RFC 7396), in which <c>null</c> resets a setting to its default.</summary>
     internal Task<QueueInfo> ChangeQueueAsync(string queue, JsonText settings) =>
         SetQueueAsync(HttpMethod.Patch, queue, Encoding.UTF8.GetBytes(settings.Text), CancellationToken.None);
 
-    private Task<QueueInfo> SetQueueAsync(HttpMethod method, string queue, byte[] settings, CancellationToken cancellationToken) =>
-        _api.SendAsync(new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() }, ClientJson.Default.QueueInfo, cancellationToken);
+    private Task<QueueInfo> SetQueueAsync(
+        HttpMethod method,
+        string queue,
+        byte[] settings,
+        CancellationToken cancellationToken
+    ) =>
+        _api.SendAsync(
+            new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() },
+            ClientJson.Default.QueueInfo,
+            cancellationToken
+        );
 
     /// <summary>
     /// Deletes a queue with its settings and finished jobs. With <paramref name="force"/>, unfinished jobs are deleted too.
@@ -195,9 +268,15 @@ public sealed partial class RaftQueueClient : IDisposable
     /// If false, the payload, headers, result and attempts are omitted, so the server does not need to read them.
     /// </param>
     /// <param name="cancellationToken">Cancels the enumeration.</param>
-    public IAsyncEnumerable<Job> ListJobsAsync(JobFilter? filter = null, bool newestFirst = false, bool includeContent = true, CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<Job> ListJobsAsync(
+        JobFilter? filter = null,
+        bool newestFirst = false,
+        bool includeContent = true,
+        CancellationToken cancellationToken = default
+    )
     {
-        string path = $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(includeContent ? "" : "&fields=" + SummaryFields)}{filter?.ToQuery()}";
+        string path =
+            $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(includeContent ? "" : "&fields=" + SummaryFields)}{filter?.ToQuery()}";
         return PagesAsync(path, cancellationToken).SelectMany(page => page.Jobs!);
     }
 
@@ -217,24 +296,54 @@ public sealed partial class RaftQueueClient : IDisposable
     /// <param name="all">Must be true to confirm that an empty filter should match all jobs.</param>
     /// <param name="destination">The destination queue of a move.</param>
     /// <param name="cancellationToken">Cancels the wait. The request may still complete.</param>
-    public async Task<string> ChangeJobsAsync(JobFilter filter, BulkAction action, bool all = false, string? destination = null, CancellationToken cancellationToken = default)
+    public async Task<string> ChangeJobsAsync(
+        JobFilter filter,
+        BulkAction action,
+        bool all = false,
+        string? destination = null,
+        CancellationToken cancellationToken = default
+    )
     {
-        JobFilter given = filter with { States = filter.States is { Count: > 0 } states ? states : null, Tags = filter.Tags is { Count: > 0 } tags ? tags : null };
-        ApiRequest request = Post("v1/jobs/bulk", new BulkRequest(given, action, all, destination), ClientJson.Relaxed.BulkRequest, NewKey());
-        return (await _api.SendAsync(request, ClientJson.Default.OperationReply, cancellationToken).ConfigureAwait(false)).Operation;
+        JobFilter given = filter with
+        {
+            States = filter.States is { Count: > 0 } states ? states : null,
+            Tags = filter.Tags is { Count: > 0 } tags ? tags : null,
+        };
+        ApiRequest request = Post(
+            "v1/jobs/bulk",
+            new BulkRequest(given, action, all, destination),
+            ClientJson.Relaxed.BulkRequest,
+            NewKey()
+        );
+        return (
+            await _api.SendAsync(request, ClientJson.Default.OperationReply, cancellationToken).ConfigureAwait(false)
+        ).Operation;
     }
 
     /// <summary>Returns the progress of a purge, redrive or bulk operation, or null if the operation does not exist.</summary>
-    public Task<OperationInfo?> GetOperationAsync(string id, CancellationToken cancellationToken = default) => FindAsync(
-        new ApiRequest(HttpMethod.Get, "v1/operations/" + Uri.EscapeDataString(id)), "operation_not_found", ClientJson.Default.OperationInfo, cancellationToken);
+    public Task<OperationInfo?> GetOperationAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(
+            new ApiRequest(HttpMethod.Get, "v1/operations/" + Uri.EscapeDataString(id)),
+            "operation_not_found",
+            ClientJson.Default.OperationInfo,
+            cancellationToken
+        );
 
     /// <summary>Returns all queues, ordered by name.</summary>
     public async Task<IReadOnlyList<QueueInfo>> GetQueuesAsync(CancellationToken cancellationToken = default) =>
-        await PagesAsync("v1/queues?limit=1000", cancellationToken).SelectMany(page => page.Queues!).ToListAsync(cancellationToken).ConfigureAwait(false);
+        await PagesAsync("v1/queues?limit=1000", cancellationToken)
+            .SelectMany(page => page.Queues!)
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Returns a queue, or null if it does not exist.</summary>
     public Task<QueueInfo?> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
-        FindAsync(new ApiRequest(HttpMethod.Get, QueuePath(queue)), "queue_not_found", ClientJson.Default.QueueInfo, cancellationToken);
+        FindAsync(
+            new ApiRequest(HttpMethod.Get, QueuePath(queue)),
+            "queue_not_found",
+            ClientJson.Default.QueueInfo,
+            cancellationToken
+        );
 
     /// <summary>Returns the cluster status as seen by the node that responds.</summary>
     public Task<ClusterInfo> GetClusterAsync(CancellationToken cancellationToken = default) =>
@@ -244,30 +353,49 @@ public sealed partial class RaftQueueClient : IDisposable
     /// Makes every reachable node write a checkpoint. This speeds up the next start, because less of the log must be replayed.
     /// </summary>
     public Task CheckpointAsync(CancellationToken cancellationToken = default) =>
-        _api.SendAsync(new ApiRequest(HttpMethod.Post, "v1/cluster/checkpoint") { IdempotencyKey = NewKey(), ProcessingTime = CheckpointTimeout }, cancellationToken);
+        _api.SendAsync(
+            new ApiRequest(HttpMethod.Post, "v1/cluster/checkpoint")
+            {
+                IdempotencyKey = NewKey(),
+                ProcessingTime = CheckpointTimeout,
+            },
+            cancellationToken
+        );
 
     /// <summary>
     /// Backs up all jobs, queues and schedules, including every change that was acknowledged before the call. Use <c>raftqueue
     /// restore</c> to create a new cluster from the backup.
     /// </summary>
-    /// <param name="destination">A seekable stream. It is truncated first, and again if the backup restarts on another server.</param>
+    /// <param name="destination">
+    /// A seekable stream. It is truncated first, and again if the backup restarts on another server.
+    /// </param>
     /// <param name="cancellationToken">Cancels the backup.</param>
     public Task BackupAsync(Stream destination, CancellationToken cancellationToken = default) =>
-        _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Destination = destination, ProcessingTime = CheckpointTimeout }, cancellationToken);
+        _api.SendAsync(
+            new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Destination = destination, ProcessingTime = CheckpointTimeout },
+            cancellationToken
+        );
 
     /// <summary>Sends a GET request and returns the JSON response. Use this for endpoints that have no typed method.</summary>
     /// <param name="path">The path and query without a leading slash, such as <c>v1/cluster?hashAt=100</c>.</param>
     /// <param name="wait">How long the request asks the server to wait, which is added to the request timeout.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<JsonDocument> GetJsonAsync(string path, TimeSpan wait = default, CancellationToken cancellationToken = default)
+    public async Task<JsonDocument> GetJsonAsync(
+        string path,
+        TimeSpan wait = default,
+        CancellationToken cancellationToken = default
+    )
     {
-        ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, cancellationToken).ConfigureAwait(false);
+        ApiResponse response = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path) { Wait = wait }, cancellationToken)
+            .ConfigureAwait(false);
         return JsonDocument.Parse(response.Body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth });
     }
 
     /// <summary>Returns a node's metrics in the Prometheus text format.</summary>
     internal async Task<string> GetMetricsAsync() =>
-        Encoding.UTF8.GetString((await _api.SendAsync(new ApiRequest(HttpMethod.Get, "metrics"), CancellationToken.None).ConfigureAwait(false)).Body);
+        Encoding.UTF8.GetString(
+            (await _api.SendAsync(new ApiRequest(HttpMethod.Get, "metrics"), CancellationToken.None).ConfigureAwait(false)).Body
+        );
 
     /// <summary>Enumerates the pages of a list. <paramref name="path"/> must already contain a query string.</summary>
     private async IAsyncEnumerable<Page> PagesAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -275,14 +403,23 @@ public sealed partial class RaftQueueClient : IDisposable
         string? cursor = "";
         while (cursor is not null)
         {
-            Page page = await _api.SendAsync(new ApiRequest(HttpMethod.Get, path + cursor), ClientJson.Default.Page, cancellationToken).ConfigureAwait(false);
+            Page page = await _api.SendAsync(
+                    new ApiRequest(HttpMethod.Get, path + cursor),
+                    ClientJson.Default.Page,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
             yield return page;
             cursor = page.Next is { } next ? "&cursor=" + Uri.EscapeDataString(next) : null;
         }
     }
 
     private static ApiRequest ToApiRequest(LeaseRequest request, string? key) =>
-        Post("v1/leases", request, ClientJson.Relaxed.LeaseRequest, key) with { Wait = request.Wait, IsWorkerRequest = true };
+        Post("v1/leases", request, ClientJson.Relaxed.LeaseRequest, key) with
+        {
+            Wait = request.Wait,
+            IsWorkerRequest = true,
+        };
 
     private async Task<LeaseReply> SendLeaseRequestAsync(ApiRequest request, CancellationToken cancellationToken)
     {
@@ -312,7 +449,12 @@ public sealed partial class RaftQueueClient : IDisposable
             }
             catch (JsonException exception)
             {
-                unreadable.Add(new Nack(job.GetProperty("lease").GetProperty("token").GetString()!, $"The client cannot read this job: {exception.Message}"));
+                unreadable.Add(
+                    new Nack(
+                        job.GetProperty("lease").GetProperty("token").GetString()!,
+                        $"The client cannot read this job: {exception.Message}"
+                    )
+                );
             }
         }
 
@@ -337,8 +479,12 @@ public sealed partial class RaftQueueClient : IDisposable
         using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {
-            IReadOnlyList<Job> jobs = (await SendLeaseRequestAsync(ToApiRequest(request with { Wait = TimeSpan.Zero }, key), timeout.Token).ConfigureAwait(false)).Jobs;
-            if (jobs.Count > 0) await ReleaseAsync([.. jobs.Select(job => new Release(job.Lease!.Token!))], timeout.Token).ConfigureAwait(false);
+            IReadOnlyList<Job> jobs = (
+                await SendLeaseRequestAsync(ToApiRequest(request with { Wait = TimeSpan.Zero }, key), timeout.Token)
+                    .ConfigureAwait(false)
+            ).Jobs;
+            if (jobs.Count > 0)
+                await ReleaseAsync([.. jobs.Select(job => new Release(job.Lease!.Token!))], timeout.Token).ConfigureAwait(false);
             return null;
         }
         catch (RaftQueueException exception)
@@ -347,13 +493,18 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (OperationCanceledException exception)
         {
-            const string text = "Timed out checking whether the last lease request was granted any jobs. Any such jobs become available when their leases expire.";
+            const string text =
+                "Timed out checking whether the last lease request was granted any jobs. "
+                + "Any such jobs become available when their leases expire.";
             return new RaftQueueException("outcome_unknown", text, exception) { IsOutcomeUnknown = true };
         }
     }
 
     private async Task<string?> StartOperationAsync(string queue, string verb, CancellationToken cancellationToken) =>
-        (await FindAsync(QueueRequest(queue, verb), "queue_not_found", ClientJson.Default.OperationReply, cancellationToken).ConfigureAwait(false))?.Operation;
+        (
+            await FindAsync(QueueRequest(queue, verb), "queue_not_found", ClientJson.Default.OperationReply, cancellationToken)
+                .ConfigureAwait(false)
+        )?.Operation;
 
     private static ApiRequest QueueRequest(string queue, string verb) =>
         new(HttpMethod.Post, $"{QueuePath(queue)}/{verb}") { IdempotencyKey = NewKey() };
@@ -367,7 +518,12 @@ public sealed partial class RaftQueueClient : IDisposable
     private static ApiRequest Post<T>(string path, T body, JsonTypeInfo<T> type, string? key) =>
         new(HttpMethod.Post, path) { Body = JsonSerializer.SerializeToUtf8Bytes(body, type), IdempotencyKey = key };
 
-    private async Task<T?> FindAsync<T>(ApiRequest request, string notFound, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    private async Task<T?> FindAsync<T>(
+        ApiRequest request,
+        string notFound,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken
+    )
         where T : class
     {
         try

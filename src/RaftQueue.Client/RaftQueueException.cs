@@ -4,7 +4,8 @@ namespace RaftQueue.Client;
 /// The exception that is thrown when a request fails. If <see cref="IsOutcomeUnknown"/> is true, the request may still have taken
 /// effect; otherwise nothing was applied.
 /// </summary>
-public sealed class RaftQueueException(string code, string message, Exception? innerException = null) : Exception(message, innerException)
+public sealed class RaftQueueException(string code, string message, Exception? innerException = null)
+    : Exception(message, innerException)
 {
     /// <summary>
     /// Gets the server's stable error code, such as <c>queue_full</c> or <c>unique_conflict</c>. The client uses

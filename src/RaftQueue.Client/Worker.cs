@@ -39,8 +39,8 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that have not
-    /// started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs.
+    /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that
+    /// have not started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs.
     /// </summary>
     /// <exception cref="RaftQueueException">
     /// The server rejected the lease request with an error that a retry cannot fix.
@@ -61,29 +61,36 @@ public sealed class Worker
             {
                 running.RemoveWhere(task => task.IsCompletedSuccessfully);
                 int free = _options.Concurrency - running.Count;
-                if (free <= 0) await done.WaitAsync(running).ConfigureAwait(false);
+                if (free <= 0)
+                    await done.WaitAsync(running).ConfigureAwait(false);
                 IReadOnlyList<PendingOutcome> finished = done.Take();
                 free += finished.Count;
                 if (free <= 0 || ended.IsCancellationRequested)
                 {
                     // No lease request is needed, so these jobs are reported separately. Unless the worker is stopping, this
                     // happens when an extra job is running because the server had not yet finished an earlier one.
-                    foreach (PendingOutcome job in finished) job.SetResult(null);
+                    foreach (PendingOutcome job in finished)
+                        job.SetResult(null);
                     continue;
                 }
 
                 // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the
                 // first request after a failure, which checks whether the cluster has recovered.
                 TimeSpan timeout = finished.Count > 0 || _backoff is not null ? TimeSpan.Zero : wait;
-                IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, remaining), timeout, finished, ended.Token).ConfigureAwait(false);
-                if (jobs is null) continue;
+                IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, remaining), timeout, finished, ended.Token)
+                    .ConfigureAwait(false);
+                if (jobs is null)
+                    continue;
                 done.Open();
-                foreach (Job job in jobs) running.Add(RunJobAsync(job, done, ended.Token, abortToken));
+                foreach (Job job in jobs)
+                    running.Add(RunJobAsync(job, done, ended.Token, abortToken));
                 remaining -= jobs.Count;
-                if (jobs.Count > 0 || finished.Count > 0 || !_options.StopWhenEmpty) continue;
+                if (jobs.Count > 0 || finished.Count > 0 || !_options.StopWhenEmpty)
+                    continue;
                 if (running.Count == 0)
                 {
-                    if (!await AreJobsHeldBackAsync(ended.Token).ConfigureAwait(false)) return;
+                    if (!await AreJobsHeldBackAsync(ended.Token).ConfigureAwait(false))
+                        return;
                     wait = HeldBackWait;
                     continue;
                 }
@@ -93,7 +100,8 @@ public sealed class Worker
         }
         finally
         {
-            foreach (PendingOutcome job in done.Take()) job.SetResult(null);
+            foreach (PendingOutcome job in done.Take())
+                job.SetResult(null);
             await Task.WhenAll(running).ConfigureAwait(false);
         }
     }
@@ -108,7 +116,11 @@ public sealed class Worker
         {
             foreach (string queue in _options.Queues)
             {
-                if (await _client.GetQueueAsync(QueuesConverter.NameOf(queue), ended).ConfigureAwait(false) is { Paused: false, Counts.Ready: > 0 }) return true;
+                if (
+                    await _client.GetQueueAsync(QueuesConverter.NameOf(queue), ended).ConfigureAwait(false) is
+                    { Paused: false, Counts.Ready: > 0 }
+                )
+                    return true;
             }
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
@@ -125,10 +137,16 @@ public sealed class Worker
         return false;
     }
 
-    private static bool IsTransient(RaftQueueException exception) => exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
+    private static bool IsTransient(RaftQueueException exception) =>
+        exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
     /// <summary>Returns null if the request failed or was cancelled, in which case the loop re-evaluates its state.</summary>
-    private async Task<IReadOnlyList<Job>?> LeaseAsync(int maxJobs, TimeSpan wait, IReadOnlyList<PendingOutcome> finished, CancellationToken ended)
+    private async Task<IReadOnlyList<Job>?> LeaseAsync(
+        int maxJobs,
+        TimeSpan wait,
+        IReadOnlyList<PendingOutcome> finished,
+        CancellationToken ended
+    )
     {
         IReadOnlyList<LeaseResult>? results = null;
         try
@@ -139,9 +157,15 @@ public sealed class Worker
                 Lease = _options.Lease,
                 Wait = wait,
                 Worker = _options.Name,
-                Finish = finished.Count == 0
-                    ? null
-                    : new LeaseItems { Acks = Items<Ack>(finished), Nacks = Items<Nack>(finished), Reschedules = Items<Reschedule>(finished) },
+                Finish =
+                    finished.Count == 0
+                        ? null
+                        : new LeaseItems
+                        {
+                            Acks = Items<Ack>(finished),
+                            Nacks = Items<Nack>(finished),
+                            Reschedules = Items<Reschedule>(finished),
+                        },
             };
             LeaseReply reply = await _client.FinishAndLeaseAsync(request, ended).ConfigureAwait(false);
             results = reply.Results;
@@ -151,7 +175,8 @@ public sealed class Worker
         }
         catch (OperationCanceledException exception) when (ended.IsCancellationRequested)
         {
-            if (exception.InnerException is RaftQueueException failure) _options.OnError?.Invoke(failure);
+            if (exception.InnerException is RaftQueueException failure)
+                _options.OnError?.Invoke(failure);
             return null;
         }
         catch (RaftQueueException exception) when (finished.Count > 0 && !exception.IsOutcomeUnknown)
@@ -169,8 +194,10 @@ public sealed class Worker
         finally
         {
             var byToken = new Dictionary<string, LeaseResult>(finished.Count, StringComparer.Ordinal);
-            foreach (LeaseResult result in results ?? []) byToken[result.Token] = result;
-            foreach (PendingOutcome job in finished) job.SetResult(byToken.GetValueOrDefault(job.Token));
+            foreach (LeaseResult result in results ?? [])
+                byToken[result.Token] = result;
+            foreach (PendingOutcome job in finished)
+                job.SetResult(byToken.GetValueOrDefault(job.Token));
         }
     }
 
@@ -183,10 +210,17 @@ public sealed class Worker
 
     private async Task RunJobAsync(Job job, PendingOutcomes done, CancellationToken ended, CancellationToken abortToken)
     {
-        string token = job.Lease?.Token ?? throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
+        string token = job.Lease?.Token
+            ?? throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         var run = new JobRun(job, token);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
-        using var keeper = new LeaseKeeper(_client, run, _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30), cancel, _options);
+        using var keeper = new LeaseKeeper(
+            _client,
+            run,
+            _options.Lease ?? job.Lease.Remaining ?? TimeSpan.FromSeconds(30),
+            cancel,
+            _options
+        );
         keeper.Start();
 
         // The handler may block before its first await, which must not delay the other jobs.
@@ -195,7 +229,8 @@ public sealed class Worker
             ? JobOutcome.Release()
             : await Telemetry.ProcessAsync(job, () => HandleAsync(run, cancel.Token, abortToken)).ConfigureAwait(false);
         await keeper.StopAsync().ConfigureAwait(false);
-        if (!run.IsLeaseLost && !outcome.IsRelease) await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
+        if (!run.IsLeaseLost && !outcome.IsRelease)
+            await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
         (outcome, LeaseResult result) = run.IsLeaseLost
             ? (outcome, new LeaseResult { Token = token, Status = LeaseStatus.LeaseLost })
             : await FinishAsync(run, outcome, keeper, done, outcome.IsRelease ? ended : abortToken).ConfigureAwait(false);
@@ -206,7 +241,9 @@ public sealed class Worker
     {
         try
         {
-            return await _client.WithFollowUpsAsync(run, await _handler(run, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+            return await _client
+                .WithFollowUpsAsync(run, await _handler(run, cancellationToken).ConfigureAwait(false))
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (abortToken.IsCancellationRequested)
         {
@@ -227,7 +264,12 @@ public sealed class Worker
     /// The outcome that was reported, which differs from the handler's if its follow-ups were rejected, and the response.
     /// </returns>
     private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
-        JobRun run, JobOutcome outcome, LeaseKeeper keeper, PendingOutcomes done, CancellationToken shutdownToken)
+        JobRun run,
+        JobOutcome outcome,
+        LeaseKeeper keeper,
+        PendingOutcomes done,
+        CancellationToken shutdownToken
+    )
     {
         using var timeout = new CancellationTokenSource();
         using CancellationTokenRegistration registration = shutdownToken.Register(() => timeout.CancelAfter(ShutdownTimeout));
@@ -237,10 +279,12 @@ public sealed class Worker
             object item = ItemOf(run.Token, outcome);
             LeaseResult result = (outcome.IsRelease ? null : await done.ReportAsync(run.Token, item).ConfigureAwait(false))
                 ?? await ReportAsync(run.Token, item, timeout.Token).ConfigureAwait(false);
-            bool isFollowUpRejected = outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
+            bool isFollowUpRejected =
+                outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
             if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)
             {
-                outcome = await _client.WithRejectedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}")
+                outcome = await _client
+                    .WithRejectedFollowUpsAsync(run, outcome, $"{result.Code}: {result.Detail}")
                     .ConfigureAwait(false);
                 continue;
             }
@@ -248,15 +292,22 @@ public sealed class Worker
             if (result.Status == LeaseStatus.Invalid && outcome is JobOutcome.Success { Result: not null })
             {
                 // The work is complete and must not be repeated only because its result was rejected.
-                _options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"The result of job {run.Job.Id} was discarded: {result.Detail}"));
+                _options.OnError?.Invoke(
+                    new RaftQueueException(
+                        result.Code ?? "invalid_request",
+                        $"The result of job {run.Job.Id} was discarded: {result.Detail}"
+                    )
+                );
                 outcome = JobOutcome.Done() with { FollowUps = outcome.FollowUps };
                 continue;
             }
 
             bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
-            if (!isUnresolved || keeper.IsAbandoned || timeout.IsCancellationRequested) return (outcome, result);
+            if (!isUnresolved || keeper.IsAbandoned || timeout.IsCancellationRequested)
+                return (outcome, result);
             await DelayAsync(pause, timeout.Token).ConfigureAwait(false);
-            if (IsAuthError(result.Code)) pause = NextBackoff(pause);
+            if (IsAuthError(result.Code))
+                pause = NextBackoff(pause);
         }
     }
 
@@ -274,8 +325,15 @@ public sealed class Worker
         {
             _options.OnError?.Invoke(exception);
             bool isRejected = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
-            if (_options.OnLeaseRequest is not null && IsAuthError(exception.Code)) isRejected = false;
-            return new LeaseResult { Token = token, Status = isRejected ? LeaseStatus.Invalid : LeaseStatus.Unknown, Code = exception.Code, Detail = exception.Message };
+            if (_options.OnLeaseRequest is not null && IsAuthError(exception.Code))
+                isRejected = false;
+            return new LeaseResult
+            {
+                Token = token,
+                Status = isRejected ? LeaseStatus.Invalid : LeaseStatus.Unknown,
+                Code = exception.Code,
+                Detail = exception.Message,
+            };
         }
     }
 
@@ -284,20 +342,32 @@ public sealed class Worker
     /// </summary>
     private static bool IsAuthError(string? code) => code is "unauthorized" or "forbidden";
 
-    private static object ItemOf(string token, JobOutcome outcome) => outcome switch
-    {
-        JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps },
-        JobOutcome.Failure failure => new Nack(token, failure.Error) { Delay = failure.Delay, Dead = failure.Final ? true : null, Then = outcome.FollowUps },
-        JobOutcome.Return back => new Release(token) { Delay = back.Delay },
-        JobOutcome.Repeat again => new Reschedule(token) { Delay = again.Delay, Payload = again.Payload, Then = outcome.FollowUps },
-        _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
-    };
+    private static object ItemOf(string token, JobOutcome outcome) =>
+        outcome switch
+        {
+            JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps },
+            JobOutcome.Failure failure => new Nack(token, failure.Error)
+            {
+                Delay = failure.Delay,
+                Dead = failure.Final ? true : null,
+                Then = outcome.FollowUps,
+            },
+            JobOutcome.Return back => new Release(token) { Delay = back.Delay },
+            JobOutcome.Repeat again => new Reschedule(token)
+            {
+                Delay = again.Delay,
+                Payload = again.Payload,
+                Then = outcome.FollowUps,
+            },
+            _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
+        };
 
-    private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) => item switch
-    {
-        Ack ack => _client.AckAsync(ack, cancellationToken),
-        Nack nack => _client.NackAsync(nack, cancellationToken),
-        Release release => _client.ReleaseAsync(release, cancellationToken),
-        _ => _client.RescheduleAsync((Reschedule)item, cancellationToken),
-    };
+    private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
+        item switch
+        {
+            Ack ack => _client.AckAsync(ack, cancellationToken),
+            Nack nack => _client.NackAsync(nack, cancellationToken),
+            Release release => _client.ReleaseAsync(release, cancellationToken),
+            _ => _client.RescheduleAsync((Reschedule)item, cancellationToken),
+        };
 }

@@ -52,8 +52,15 @@ public sealed class Effects
 
     /// <summary>Whether there are no pending effects.</summary>
     public bool IsEmpty =>
-        Messages.Count == 0 && HardStateToSave is null && EntriesToWrite.Count == 0 && !CommitAdvanced && Reads.Count == 0
-        && !RoleChanged && !MembershipChanged && Checkpoint is null && LogRestart is null;
+        Messages.Count == 0
+        && HardStateToSave is null
+        && EntriesToWrite.Count == 0
+        && !CommitAdvanced
+        && Reads.Count == 0
+        && !RoleChanged
+        && !MembershipChanged
+        && Checkpoint is null
+        && LogRestart is null;
 
     /// <summary>The number of times the effects were drained. Messages added in an earlier generation have been sent.</summary>
     internal ulong Generation { get; private set; }
@@ -80,12 +87,16 @@ public sealed class Effects
         if (EntriesToWrite.Count > 0 && entry.Index <= EntriesToWrite[^1].Index)
         {
             long keep = entry.Index - EntriesToWrite[0].Index;
-            if (keep <= 0) EntriesToWrite.Clear();
-            else EntriesToWrite.RemoveRange((int)keep, EntriesToWrite.Count - (int)keep);
+            if (keep <= 0)
+                EntriesToWrite.Clear();
+            else
+                EntriesToWrite.RemoveRange((int)keep, EntriesToWrite.Count - (int)keep);
         }
 
         Invariant.That(
-            EntriesToWrite.Count == 0 || EntriesToWrite[^1].Index.Next == entry.Index, "entries to write are contiguous");
+            EntriesToWrite.Count == 0 || EntriesToWrite[^1].Index.Next == entry.Index,
+            "entries to write are contiguous"
+        );
         EntriesToWrite.Add(entry);
     }
 }

@@ -68,7 +68,8 @@ internal sealed class Elections
     /// </summary>
     public void LogChanged()
     {
-        if (!LacksLog) _voteFloor = null;
+        if (!LacksLog)
+            _voteFloor = null;
     }
 
     /// <summary>
@@ -80,8 +81,7 @@ internal sealed class Elections
     /// Whether candidates are ignored because this node is the leader or has heard from one within an election timeout.
     /// </summary>
     private bool IsSticky =>
-        _state.Role == Role.Leader
-        || (!_state.Leader.IsNone && _state.NowMs - _leaderHeardMs < _state.Options.ElectionTimeoutMs);
+        _state.Role == Role.Leader || (!_state.Leader.IsNone && _state.NowMs - _leaderHeardMs < _state.Options.ElectionTimeoutMs);
 
     private bool MayCampaign => CanVote && _state.MayLead && !_state.IsLogStalled && (!_state.IsApplyStalled || IsLastResort);
 
@@ -93,10 +93,13 @@ internal sealed class Elections
 
     public void Tick()
     {
-        if (_state.Role == Role.Leader || _state.NowMs < DeadlineMs) return;
+        if (_state.Role == Role.Leader || _state.NowMs < DeadlineMs)
+            return;
         _timeoutsWithoutLeader++;
-        if (MayCampaign && _state.NowMs >= _suppressedUntilMs) StartPreVote();
-        else FollowWithoutLeader();
+        if (MayCampaign && _state.NowMs >= _suppressedUntilMs)
+            StartPreVote();
+        else
+            FollowWithoutLeader();
     }
 
     /// <summary>Called when a message arrives from the leader of the current term.</summary>
@@ -128,7 +131,8 @@ internal sealed class Elections
     public void PeerClosed(NodeId peer)
     {
         _closed.Add(peer);
-        if (_state.Role == Role.Leader) return;
+        if (_state.Role == Role.Leader)
+            return;
         if (_state.Leader == peer)
         {
             _leaderHeardMs = Never;
@@ -145,17 +149,23 @@ internal sealed class Elections
     /// </summary>
     public void CampaignSoon(NodeId except)
     {
-        if (!MayCampaign) return;
+        if (!MayCampaign)
+            return;
         int rank = 0;
         int others = 0;
         foreach (MemberInfo voter in _state.Members!.Voters)
         {
-            if (voter.Id == except) continue;
+            if (voter.Id == except)
+                continue;
             others++;
-            if (voter.Id < _state.Self) rank++;
+            if (voter.Id < _state.Self)
+                rank++;
         }
 
-        DeadlineMs = Math.Min(DeadlineMs, Math.Max(_suppressedUntilMs, _state.NowMs + (QuickCampaignMs * rank / Math.Max(1, others))));
+        DeadlineMs = Math.Min(
+            DeadlineMs,
+            Math.Max(_suppressedUntilMs, _state.NowMs + (QuickCampaignMs * rank / Math.Max(1, others)))
+        );
     }
 
     public void HandlePreVote(Message message)
@@ -167,8 +177,10 @@ internal sealed class Elections
 
     public void HandlePreVoteReply(Message message)
     {
-        if (_state.Role != Role.PreCandidate) return;
-        if (!message.Reject && message.Term != _state.Term.Next) return;
+        if (_state.Role != Role.PreCandidate)
+            return;
+        if (!message.Reject && message.Term != _state.Term.Next)
+            return;
         _votes[message.From] = !message.Reject;
         CountVotes();
     }
@@ -182,8 +194,10 @@ internal sealed class Elections
     /// </summary>
     private bool MayVoteFor(Message candidate)
     {
-        if (!_state.Log.IsUpToDate(candidate.LogTerm, candidate.Index)) return false;
-        if (_hardStateLost || !LacksLog || _voteFloor is not { } floor) return CanVote;
+        if (!_state.Log.IsUpToDate(candidate.LogTerm, candidate.Index))
+            return false;
+        if (_hardStateLost || !LacksLog || _voteFloor is not { } floor)
+            return CanVote;
         return (candidate.LogTerm, candidate.Index).CompareTo(floor) >= 0
             && _state.Members?.Contains(_state.Self, _state.Options.SelfIncarnation) != false;
     }
@@ -209,7 +223,8 @@ internal sealed class Elections
 
     public void HandleVoteReply(Message message)
     {
-        if (_state.Role != Role.Candidate) return;
+        if (_state.Role != Role.Candidate)
+            return;
         _votes[message.From] = !message.Reject;
         CountVotes();
     }
@@ -219,13 +234,15 @@ internal sealed class Elections
     /// </summary>
     public void HandleTimeoutNow()
     {
-        if (MayCampaign && _state.NowMs >= _suppressedUntilMs) Campaign(force: true);
+        if (MayCampaign && _state.NowMs >= _suppressedUntilMs)
+            Campaign(force: true);
     }
 
     /// <summary>A candidate's vote for itself only counts once it is durable.</summary>
     public void HardStatePersisted()
     {
-        if (_state.Role != Role.Candidate || _state.Durable != new HardState(_state.Term, _state.Self)) return;
+        if (_state.Role != Role.Candidate || _state.Durable != new HardState(_state.Term, _state.Self))
+            return;
         _votes[_state.Self] = true;
         CountVotes();
     }
@@ -242,7 +259,8 @@ internal sealed class Elections
         _votes.Clear();
         _votes[_state.Self] = true;
         SetDeadline(RandomTimeout());
-        foreach (NodeId voter in OtherVoters()) _messages.PreVote(voter);
+        foreach (NodeId voter in OtherVoters())
+            _messages.PreVote(voter);
         CountVotes();
     }
 
@@ -252,12 +270,14 @@ internal sealed class Elections
         _state.SetRole(Role.Candidate, NodeId.None);
         _votes.Clear();
         SetDeadline(RandomTimeout());
-        foreach (NodeId voter in OtherVoters()) _messages.Vote(voter, force);
+        foreach (NodeId voter in OtherVoters())
+            _messages.Vote(voter, force);
     }
 
     private void CountVotes()
     {
-        if (_state.Role is not (Role.PreCandidate or Role.Candidate)) return;
+        if (_state.Role is not (Role.PreCandidate or Role.Candidate))
+            return;
         if (!MayCampaign)
         {
             LoseRound();
@@ -291,7 +311,8 @@ internal sealed class Elections
     /// <summary>A disconnected peer cannot respond, so its outstanding vote counts as a rejection.</summary>
     private long VoteOf(NodeId voter)
     {
-        if (_votes.TryGetValue(voter, out bool granted)) return granted ? 1 : -1;
+        if (_votes.TryGetValue(voter, out bool granted))
+            return granted ? 1 : -1;
         return _closed.Contains(voter) ? -1 : 0;
     }
 
@@ -301,7 +322,8 @@ internal sealed class Elections
         MembershipRecord members = _state.Members!;
         foreach (MemberInfo member in members.Voters.Concat(members.Outgoing))
         {
-            if (member.Id != _state.Self && members.IsVoter(member.Id) && !voters.Contains(member.Id)) voters.Add(member.Id);
+            if (member.Id != _state.Self && members.IsVoter(member.Id) && !voters.Contains(member.Id))
+                voters.Add(member.Id);
         }
 
         return voters;

@@ -30,7 +30,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     public void HandleAppend(Message message)
     {
         TrackLeader(message);
-        if (!IsWellFormed(message)) return;
+        if (!IsWellFormed(message))
+            return;
         LogIndex previous = message.Index;
         bool matches = previous < state.CommitIndex || state.Log.TermAt(previous) == message.LogTerm;
         if (!matches)
@@ -39,18 +40,23 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
             return;
         }
 
-        if (!TryAppendEntries(message.Entries)) return;
+        if (!TryAppendEntries(message.Entries))
+            return;
         AdvanceMatch(LogIndex.Max(previous + message.Entries.Count, state.CommitIndex));
-        if (previous + message.Entries.Count <= state.Log.Durable) Acknowledge();
+        if (previous + message.Entries.Count <= state.Log.Durable)
+            Acknowledge();
     }
 
     public void HandleHeartbeat(Message message)
     {
         TrackLeader(message);
         bool matches = message.Index <= state.CommitIndex || state.Log.TermAt(message.Index) == message.LogTerm;
-        if (matches) AdvanceMatch(message.Index);
-        else Reject(message);
-        if (message.Context > 0) messages.HeartbeatReply(message.From, message.Context);
+        if (matches)
+            AdvanceMatch(message.Index);
+        else
+            Reject(message);
+        if (message.Context > 0)
+            messages.HeartbeatReply(message.From, message.Context);
     }
 
     public void HandleCheckpointOffer(Message message)
@@ -60,7 +66,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
         if (held)
         {
             AdvanceMatch(LogIndex.Max(message.Index, state.CommitIndex));
-            if (message.Index <= state.Log.Durable) Acknowledge();
+            if (message.Index <= state.Log.Durable)
+                Acknowledge();
             return;
         }
 
@@ -74,7 +81,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     /// <summary>Called when more of the local log is durable. Acknowledges the entries that were waiting for that.</summary>
     public void Persisted()
     {
-        if (!_leader.IsNone && LogIndex.Min(_matching, state.Log.Durable) > _acknowledged) Acknowledge();
+        if (!_leader.IsNone && LogIndex.Min(_matching, state.Log.Durable) > _acknowledged)
+            Acknowledge();
     }
 
     /// <summary>
@@ -82,7 +90,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     /// </summary>
     public void CheckpointInstalled(LogIndex index)
     {
-        if (_leader.IsNone) return;
+        if (_leader.IsNone)
+            return;
         AdvanceMatch(index);
         Acknowledge();
     }
@@ -91,7 +100,8 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     {
         Invariant.That(_leader.IsNone || _leader == message.From, "a term has at most one leader");
         _leader = message.From;
-        if (message.Context > _round) _round = message.Context;
+        if (message.Context > _round)
+            _round = message.Context;
         _leaderCommit = LogIndex.Max(_leaderCommit, message.Commit);
     }
 
@@ -121,8 +131,10 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
         {
             if (!appending)
             {
-                if (entry.Index <= state.CommitIndex || state.Log.TermAt(entry.Index) == entry.Term) continue;
-                if (entry.Index <= state.Log.LastIndex && !state.Log.MayTruncate) return false;
+                if (entry.Index <= state.CommitIndex || state.Log.TermAt(entry.Index) == entry.Term)
+                    continue;
+                if (entry.Index <= state.Log.LastIndex && !state.Log.MayTruncate)
+                    return false;
                 Invariant.That(entry.Index > _matching, "entries that match the current leader are not overwritten in its term");
                 appending = true;
             }
@@ -151,12 +163,15 @@ internal sealed class FollowerReplication(NodeState state, Messages messages)
     {
         LogIndex at = message.Index;
         Term term = message.LogTerm;
-        if (at.Value < 0 || term > message.Term) return false;
+        if (at.Value < 0 || term > message.Term)
+            return false;
         foreach (LogEntry entry in message.Entries)
         {
             at = at.Next;
-            if (entry.Index != at || entry.Header.Shard != state.Options.Shard) return false;
-            if (entry.Term < term || entry.Term > message.Term) return false;
+            if (entry.Index != at || entry.Header.Shard != state.Options.Shard)
+                return false;
+            if (entry.Term < term || entry.Term > message.Term)
+                return false;
             term = entry.Term;
         }
 

@@ -53,7 +53,8 @@ internal sealed class LeaderReplication
     public long CommitNoticeDueMs { get; private set; } = long.MaxValue;
 
     /// <summary>Whether too many bytes of this leader's entries are uncommitted or not yet durable locally.</summary>
-    public bool IsBacklogFull => TermStarted && Math.Max(_uncommittedBytes, _state.Log.UnstableBytes) >= _state.Options.MaxUncommittedBytes;
+    public bool IsBacklogFull =>
+        TermStarted && Math.Max(_uncommittedBytes, _state.Log.UnstableBytes) >= _state.Options.MaxUncommittedBytes;
 
     public void Begin()
     {
@@ -61,7 +62,8 @@ internal sealed class LeaderReplication
         SyncPeers();
         QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
         BroadcastHeartbeat();
-        foreach (Progress peer in _peers) SendEntries(peer);
+        foreach (Progress peer in _peers)
+            SendEntries(peer);
     }
 
     public void End()
@@ -83,7 +85,8 @@ internal sealed class LeaderReplication
         _peers.RemoveAll(peer => members.Find(peer.Id)?.Incarnation != peer.Incarnation);
         foreach (MemberInfo member in members.Voters.Concat(members.Learners).Concat(members.Outgoing))
         {
-            if (member.Id == _state.Self || PeerOf(member.Id) is not null || members.Find(member.Id) != member) continue;
+            if (member.Id == _state.Self || PeerOf(member.Id) is not null || members.Find(member.Id) != member)
+                continue;
             var added = new Progress(member, _state.Log.LastIndex.Next) { Active = true };
             int at = _peers.FindIndex(peer => peer.Id > member.Id);
             _peers.Insert(at < 0 ? _peers.Count : at, added);
@@ -94,7 +97,8 @@ internal sealed class LeaderReplication
     {
         foreach (Progress peer in _peers)
         {
-            if (peer.Id == id) return peer;
+            if (peer.Id == id)
+                return peer;
         }
 
         return null;
@@ -103,14 +107,19 @@ internal sealed class LeaderReplication
     /// <summary>Appends an entry to the leader's log and sends it to every peer whose window has capacity.</summary>
     public void Propose(LogEntry entry, bool awaitedElsewhere)
     {
-        if (awaitedElsewhere) _awaitedElsewhere = entry.Index;
+        if (awaitedElsewhere)
+            _awaitedElsewhere = entry.Index;
         _state.Append(entry);
-        if (_termStart.Value == 0) _termStart = entry.Index;
+        if (_termStart.Value == 0)
+            _termStart = entry.Index;
         _uncommitted.Enqueue((entry.Index, entry.SizeBytes));
         _uncommittedBytes += entry.SizeBytes;
-        if (entry.Membership is not null) MembershipAppended();
-        foreach (Progress peer in _peers) SendEntries(peer);
-        if (CommitNoticeDueMs != long.MaxValue && _peers.TrueForAll(peer => peer.SentCommit >= _state.CommitIndex)) CommitNoticeDueMs = long.MaxValue;
+        if (entry.Membership is not null)
+            MembershipAppended();
+        foreach (Progress peer in _peers)
+            SendEntries(peer);
+        if (CommitNoticeDueMs != long.MaxValue && _peers.TrueForAll(peer => peer.SentCommit >= _state.CommitIndex))
+            CommitNoticeDueMs = long.MaxValue;
     }
 
     public void HandleAppendReply(Progress peer, Message message)
@@ -119,7 +128,8 @@ internal sealed class LeaderReplication
         if (message.Reject)
         {
             LogIndex possible = _state.Log.LastPossibleMatch(message.HintIndex, message.HintTerm, LogIndex.Zero);
-            if (peer.HandleRejection(message.Index, possible)) SendEntries(peer);
+            if (peer.HandleRejection(message.Index, possible))
+                SendEntries(peer);
             return;
         }
 
@@ -143,13 +153,15 @@ internal sealed class LeaderReplication
         switch (peer.State)
         {
             case ProgressState.Probe:
-                if (peer.Stalled) peer.ProbeSent = false;
+                if (peer.Stalled)
+                    peer.ProbeSent = false;
                 peer.Stalled = false;
                 SendEntries(peer);
                 break;
             case ProgressState.Replicate:
                 // An empty Append after the last entry sent reveals whether that entry was lost.
-                if (peer.Stalled) SendAppend(peer, peer.Next.Previous, []);
+                if (peer.Stalled)
+                    SendAppend(peer, peer.Next.Previous, []);
                 peer.Stalled = false;
                 SendEntries(peer);
                 break;
@@ -166,15 +178,19 @@ internal sealed class LeaderReplication
     {
         long timeoutMs = _state.Options.ElectionTimeoutMs;
         long stuckMs = Math.Max(logStuckMs, applyStuckMs);
-        if (stuckMs <= timeoutMs) return false;
+        if (stuckMs <= timeoutMs)
+            return false;
         long own = logStuckMs > timeoutMs ? 0 : 1;
-        if (Quorum.Reached(_state.Members!, id => id == _state.Self ? own : CanPersistOf(id)) == 0) return false;
+        if (Quorum.Reached(_state.Members!, id => id == _state.Self ? own : CanPersistOf(id)) == 0)
+            return false;
         bool someSilent = false;
         foreach (Progress peer in _peers)
         {
-            if (!_state.Members!.IsVoter(peer.Id)) continue;
+            if (!_state.Members!.IsVoter(peer.Id))
+                continue;
             bool silent = IsStale(peer.ApplyReportedMs);
-            if (!silent && CouldLead(peer)) return true;
+            if (!silent && CouldLead(peer))
+                return true;
             someSilent |= silent;
         }
 
@@ -196,8 +212,10 @@ internal sealed class LeaderReplication
     /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>
     public void PeerOpened(NodeId id)
     {
-        if (PeerOf(id) is not { } peer) return;
-        if (peer.State == ProgressState.Replicate) peer.BecomeProbe(peer.Match.Next);
+        if (PeerOf(id) is not { } peer)
+            return;
+        if (peer.State == ProgressState.Replicate)
+            peer.BecomeProbe(peer.Match.Next);
         peer.ProbeSent = false;
         SendEntries(peer);
     }
@@ -207,13 +225,17 @@ internal sealed class LeaderReplication
     {
         if (_state.NowMs >= QuorumCheckMs)
         {
-            if (Quorum.Reached(_state.Members!, ActiveOf) == 0) return false;
-            foreach (Progress peer in _peers) peer.Active = false;
+            if (Quorum.Reached(_state.Members!, ActiveOf) == 0)
+                return false;
+            foreach (Progress peer in _peers)
+                peer.Active = false;
             QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
         }
 
-        if (_state.NowMs >= HeartbeatDueMs) BroadcastHeartbeat();
-        if (_state.NowMs >= CommitNoticeDueMs) NotifyCommit();
+        if (_state.NowMs >= HeartbeatDueMs)
+            BroadcastHeartbeat();
+        if (_state.NowMs >= CommitNoticeDueMs)
+            NotifyCommit();
         return true;
     }
 
@@ -223,7 +245,8 @@ internal sealed class LeaderReplication
     /// </summary>
     public void ResumeAfterPause()
     {
-        foreach (Progress peer in _peers) peer.Active = false;
+        foreach (Progress peer in _peers)
+            peer.Active = false;
         QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
         _reads.ResumeAfterPause();
         _countedFromRound = _reads.Round + 1;
@@ -234,7 +257,8 @@ internal sealed class LeaderReplication
     public void SendRound()
     {
         ulong round = _reads.NextRound();
-        foreach (Progress peer in _peers) SendHeartbeat(peer, round);
+        foreach (Progress peer in _peers)
+            SendHeartbeat(peer, round);
         ConfirmRounds();
     }
 
@@ -242,7 +266,8 @@ internal sealed class LeaderReplication
     public void AdvanceCommitIndex()
     {
         var index = new LogIndex(Quorum.Reached(_state.Members!, MatchOf));
-        if (index <= _state.CommitIndex || _state.Log.TermAt(index) != _state.Term) return;
+        if (index <= _state.CommitIndex || _state.Log.TermAt(index) != _state.Term)
+            return;
         bool awaited = _state.CommitIndex < _awaitedElsewhere;
         _state.Commit(index);
         while (_uncommitted.TryPeek(out (LogIndex Index, int Bytes) oldest) && oldest.Index <= index)
@@ -251,8 +276,10 @@ internal sealed class LeaderReplication
             _uncommitted.Dequeue();
         }
 
-        if (awaited) NotifyCommit();
-        else CommitNoticeDueMs = Math.Min(CommitNoticeDueMs, _state.NowMs + _state.Options.CommitNoticeMs);
+        if (awaited)
+            NotifyCommit();
+        else
+            CommitNoticeDueMs = Math.Min(CommitNoticeDueMs, _state.NowMs + _state.Options.CommitNoticeMs);
     }
 
     private void NotifyCommit()
@@ -260,7 +287,8 @@ internal sealed class LeaderReplication
         CommitNoticeDueMs = long.MaxValue;
         foreach (Progress peer in _peers)
         {
-            if (peer.SentCommit < _state.CommitIndex) SendHeartbeat(peer, 0);
+            if (peer.SentCommit < _state.CommitIndex)
+                SendHeartbeat(peer, 0);
         }
     }
 
@@ -271,7 +299,8 @@ internal sealed class LeaderReplication
         foreach (Progress peer in _peers)
         {
             peer.OnHeartbeat();
-            if (peer.State == ProgressState.Checkpoint) _messages.CheckpointOffer(peer.Id);
+            if (peer.State == ProgressState.Checkpoint)
+                _messages.CheckpointOffer(peer.Id);
         }
     }
 
@@ -294,7 +323,8 @@ internal sealed class LeaderReplication
 
     private void RecordReply(Progress peer, ulong round)
     {
-        if (round < _countedFromRound) return;
+        if (round < _countedFromRound)
+            return;
         peer.RecordReply(round, _state.NowMs);
         ConfirmRounds();
     }
@@ -302,14 +332,16 @@ internal sealed class LeaderReplication
     private void ConfirmRounds()
     {
         ulong reached = (ulong)Quorum.Reached(_state.Members!, RoundOf);
-        if (_reads.Confirm(Math.Min(reached, _reads.Round))) SendRound();
+        if (_reads.Confirm(Math.Min(reached, _reads.Round)))
+            SendRound();
     }
 
     private void SendEntries(Progress peer)
     {
         while (true)
         {
-            if (peer.State == ProgressState.Checkpoint) return;
+            if (peer.State == ProgressState.Checkpoint)
+                return;
             LogIndex previous = peer.Next.Previous;
             if (peer.Next < _state.Log.FirstIndex || _state.Log.TermAt(previous) is null)
             {
@@ -320,14 +352,17 @@ internal sealed class LeaderReplication
 
             if (peer.State == ProgressState.Probe)
             {
-                if (!peer.ProbeSent) SendAppend(peer, previous, ReadFor(peer));
+                if (!peer.ProbeSent)
+                    SendAppend(peer, previous, ReadFor(peer));
                 return;
             }
 
-            if (peer.AwaitsDisk || peer.Next > _state.Log.LastIndex || peer.WindowFull(_state.Options)) return;
+            if (peer.AwaitsDisk || peer.Next > _state.Log.LastIndex || peer.WindowFull(_state.Options))
+                return;
             List<LogEntry> entries = ReadFor(peer);
             peer.AwaitsDisk = entries.Count == 0;
-            if (peer.AwaitsDisk) return;
+            if (peer.AwaitsDisk)
+                return;
             SendAppend(peer, previous, entries);
         }
     }
@@ -338,7 +373,8 @@ internal sealed class LeaderReplication
     private List<LogEntry> ReadFor(Progress peer)
     {
         var entries = new List<LogEntry>();
-        if (peer.State == ProgressState.Probe && IsStale(peer.LastHeardMs)) return entries;
+        if (peer.State == ProgressState.Probe && IsStale(peer.LastHeardMs))
+            return entries;
         long capacity = Math.Min(_state.Options.MaxAppendBytes, _state.Options.MaxInflightBytes - peer.InflightBytes);
         _state.Log.Read(peer.Next, _state.Log.LastIndex, capacity, entries);
         return entries;
@@ -347,7 +383,8 @@ internal sealed class LeaderReplication
     private void SendAppend(Progress peer, LogIndex previous, List<LogEntry> entries)
     {
         Term? term = _state.Log.TermAt(previous);
-        if (term is null) return;
+        if (term is null)
+            return;
         peer.SentCommit = _state.CommitIndex;
         _messages.Append(peer.Id, previous, term.Value, entries, _reads.Round);
         if (entries.Count > 0 || peer.State == ProgressState.Probe)
@@ -361,13 +398,17 @@ internal sealed class LeaderReplication
     /// entries.
     /// </summary>
     private bool CouldLead(Progress peer) =>
-        peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / ProgressDivisor && peer.Match >= _state.CommitIndex && IsPersisting(peer);
+        peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / ProgressDivisor
+        && peer.Match >= _state.CommitIndex
+        && IsPersisting(peer);
 
     /// <summary>Returns whether the peer has every entry, or has stored a new one within half an election timeout.</summary>
     private bool IsPersisting(Progress peer)
     {
-        if (peer.IsLogStalled) return false;
-        if (peer.Match >= _state.Log.LastIndex) return true;
+        if (peer.IsLogStalled)
+            return false;
+        if (peer.Match >= _state.Log.LastIndex)
+            return true;
         return peer.StoredMs >= 0 && _state.NowMs - peer.StoredMs <= _state.Options.ElectionTimeoutMs / 2;
     }
 
@@ -390,7 +431,8 @@ internal sealed class LeaderReplication
 
     private long CapacityOf(NodeId id)
     {
-        if (PeerOf(id) is not { } peer) return 1;
+        if (PeerOf(id) is not { } peer)
+            return 1;
         bool silent = peer.LastHeardMs < 0 ? !peer.Active : IsStale(peer.LastHeardMs);
         return silent || IsFull(peer) ? 0 : 1;
     }

@@ -20,9 +20,12 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
     /// </summary>
     public bool Begin(NodeId to)
     {
-        if (to.IsNone) to = BestSuccessor();
-        if (to.IsNone || to == state.Self || !IsEligible(to)) return false;
-        if (_to == to) return true;
+        if (to.IsNone)
+            to = BestSuccessor();
+        if (to.IsNone || to == state.Self || !IsEligible(to))
+            return false;
+        if (_to == to)
+            return true;
         _to = to;
         _timeoutNowSent = false;
         DeadlineMs = state.NowMs + state.Options.ElectionTimeoutMs;
@@ -40,14 +43,16 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
     /// <summary>Sends TimeoutNow as soon as the successor has the entire log.</summary>
     public void Advance()
     {
-        if (_to.IsNone) return;
+        if (_to.IsNone)
+            return;
         if (!IsEligible(_to))
         {
             End();
             return;
         }
 
-        if (_timeoutNowSent || replication.PeerOf(_to)!.Match != state.Log.LastIndex) return;
+        if (_timeoutNowSent || replication.PeerOf(_to)!.Match != state.Log.LastIndex)
+            return;
         messages.TimeoutNow(_to);
         _timeoutNowSent = true;
     }
@@ -55,7 +60,8 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
     /// <summary>Aborts the transfer after an election timeout, so that proposals are accepted again.</summary>
     public void Tick()
     {
-        if (state.NowMs >= DeadlineMs) End();
+        if (state.NowMs >= DeadlineMs)
+            End();
     }
 
     /// <summary>
@@ -68,7 +74,8 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
         foreach (Progress peer in replication.Peers)
         {
             bool heard = peer.LastHeardMs >= 0 && state.NowMs - peer.LastHeardMs <= state.Options.ElectionTimeoutMs;
-            if (heard && IsEligible(peer.Id) && (best is null || IsBetter(peer, best))) best = peer;
+            if (heard && IsEligible(peer.Id) && (best is null || IsBetter(peer, best)))
+                best = peer;
         }
 
         return best?.Id ?? NodeId.None;

@@ -40,9 +40,12 @@ public sealed class LogEntry
     {
         entry = null;
         ReadOnlySpan<byte> span = bytes.Span;
-        if (!EntryHeader.TryRead(span, out EntryHeader header)) return false;
-        if (header.Length != span.Length - EntryHeader.Size || !EntryHeader.HasValidChecksum(span)) return false;
-        if (!TryReadFrames(span[EntryHeader.Size..], header.CommandCount, out MembershipRecord? membership)) return false;
+        if (!EntryHeader.TryRead(span, out EntryHeader header))
+            return false;
+        if (header.Length != span.Length - EntryHeader.Size || !EntryHeader.HasValidChecksum(span))
+            return false;
+        if (!TryReadFrames(span[EntryHeader.Size..], header.CommandCount, out MembershipRecord? membership))
+            return false;
         entry = new LogEntry(header, bytes, membership);
         return true;
     }
@@ -56,7 +59,13 @@ public sealed class LogEntry
     /// the first membership of a cluster that was restored from a backup.
     /// </summary>
     public static LogEntry ForMembership(
-        ShardId shard, Term term, LogIndex index, long timestampMs, MembershipRecord membership, bool isRestored = false)
+        ShardId shard,
+        Term term,
+        LogIndex index,
+        long timestampMs,
+        MembershipRecord membership,
+        bool isRestored = false
+    )
     {
         ushort type = isRestored ? CommandFrame.RestoredMembershipType : CommandFrame.MembershipType;
         return FromSingleCommand(shard, term, index, timestampMs, type, membership.Encode(), membership);
@@ -66,13 +75,26 @@ public sealed class LogEntry
     /// Creates an entry from command frames that are stored in <paramref name="bytes"/> after <see cref="EntryHeader.Size"/>
     /// reserved bytes. The header is written in place, and the caller must not modify the buffer afterwards.
     /// </summary>
-    public static LogEntry Seal(ShardId shard, Term term, LogIndex index, long timestampMs, Memory<byte> bytes, int commandCount) =>
-        Seal(shard, term, index, timestampMs, bytes, commandCount, null);
+    public static LogEntry Seal(
+        ShardId shard,
+        Term term,
+        LogIndex index,
+        long timestampMs,
+        Memory<byte> bytes,
+        int commandCount
+    ) => Seal(shard, term, index, timestampMs, bytes, commandCount, null);
 
     public override string ToString() => $"{Term}/{Index}";
 
     private static LogEntry FromSingleCommand(
-        ShardId shard, Term term, LogIndex index, long timestampMs, ushort type, byte[] body, MembershipRecord? membership)
+        ShardId shard,
+        Term term,
+        LogIndex index,
+        long timestampMs,
+        ushort type,
+        byte[] body,
+        MembershipRecord? membership
+    )
     {
         var frame = new CommandFrame(type, Incarnation.None, 0, body);
         byte[] bytes = new byte[EntryHeader.Size + frame.Size];
@@ -81,10 +103,25 @@ public sealed class LogEntry
     }
 
     private static LogEntry Seal(
-        ShardId shard, Term term, LogIndex index, long timestampMs, Memory<byte> bytes, int commandCount, MembershipRecord? membership)
+        ShardId shard,
+        Term term,
+        LogIndex index,
+        long timestampMs,
+        Memory<byte> bytes,
+        int commandCount,
+        MembershipRecord? membership
+    )
     {
         var header = new EntryHeader(
-            EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, shard, commandCount, term, index, timestampMs, bytes.Length - EntryHeader.Size);
+            EntryHeader.CurrentFormat,
+            EntryHeader.CurrentApplyLevel,
+            shard,
+            commandCount,
+            term,
+            index,
+            timestampMs,
+            bytes.Length - EntryHeader.Size
+        );
         header.Seal(bytes.Span);
         return new LogEntry(header, bytes, membership);
     }
@@ -96,8 +133,10 @@ public sealed class LogEntry
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
             found++;
-            if (frame.Type is not (CommandFrame.MembershipType or CommandFrame.RestoredMembershipType)) continue;
-            if (count != 1 || !MembershipRecord.TryDecode(frame.Body, out membership)) return false;
+            if (frame.Type is not (CommandFrame.MembershipType or CommandFrame.RestoredMembershipType))
+                continue;
+            if (count != 1 || !MembershipRecord.TryDecode(frame.Body, out membership))
+                return false;
         }
 
         return commands.IsEmpty && found == count;

@@ -22,8 +22,10 @@ internal sealed class LogView
         // A gap can also precede an empty log, if the log restarted after an acknowledged checkpoint that has since been lost.
         bool hasGap = stored.FirstIndex > CheckpointIndex.Next;
         // A crash between receiving a checkpoint and restarting the log leaves a tail that conflicts with committed entries.
-        bool diverged = !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
-        if (hasGap) LostTail = (stored.TermAt(stored.LastIndex) ?? CheckpointTerm, stored.LastIndex);
+        bool diverged =
+            !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
+        if (hasGap)
+            LostTail = (stored.TermAt(stored.LastIndex) ?? CheckpointTerm, stored.LastIndex);
         ContinuesCheckpoint = !empty && !hasGap && !diverged;
         if (!ContinuesCheckpoint)
         {
@@ -77,11 +79,16 @@ internal sealed class LogView
     /// <summary>Returns the term of an entry, zero for index zero, or null if the term is unknown.</summary>
     public Term? TermAt(LogIndex index)
     {
-        if (index.Value == 0) return Term.Zero;
-        if (index > LastIndex || index.Value < 0) return null;
-        if (index == LastIndex) return LastTerm;
-        if (index == CheckpointIndex) return CheckpointTerm;
-        if (index > Durable) return _unstable[(int)(index - Durable) - 1].Term;
+        if (index.Value == 0)
+            return Term.Zero;
+        if (index > LastIndex || index.Value < 0)
+            return null;
+        if (index == LastIndex)
+            return LastTerm;
+        if (index == CheckpointIndex)
+            return CheckpointTerm;
+        if (index > Durable)
+            return _unstable[(int)(index - Durable) - 1].Term;
         return index < FirstIndex ? null : _stored.TermAt(index);
     }
 
@@ -102,8 +109,10 @@ internal sealed class LogView
         {
             // Terms never decrease along a log, so a binary search works.
             LogIndex middle = low + ((high - low + 1) / 2);
-            if (TermAt(middle) is { } here && here > term) high = middle.Previous;
-            else low = middle;
+            if (TermAt(middle) is { } here && here > term)
+                high = middle.Previous;
+            else
+                low = middle;
         }
 
         return low;
@@ -112,7 +121,8 @@ internal sealed class LogView
     /// <summary>Appends an entry, first removing any entries at or after its index.</summary>
     public void Append(LogEntry entry)
     {
-        if (entry.Index <= LastIndex) TruncateBefore(entry.Index);
+        if (entry.Index <= LastIndex)
+            TruncateBefore(entry.Index);
         Invariant.That(entry.Index == LastIndex.Next, "an appended entry follows the last entry");
         Invariant.That(entry.Term >= LastTerm, "terms never decrease along a log");
         _unstable.Add(entry);
@@ -126,10 +136,12 @@ internal sealed class LogView
     /// </summary>
     public bool Persisted(LogIndex index, Term term)
     {
-        if (index <= Durable || TermAt(index) != term) return false;
+        if (index <= Durable || TermAt(index) != term)
+            return false;
         RemoveUnstable(0, (int)(index - Durable));
         Durable = index;
-        if (_supersededFrom.Value > 0 && index >= _supersededFrom) _supersededFrom = LogIndex.Zero;
+        if (_supersededFrom.Value > 0 && index >= _supersededFrom)
+            _supersededFrom = LogIndex.Zero;
         return true;
     }
 
@@ -138,22 +150,26 @@ internal sealed class LogView
     /// </summary>
     public int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into)
     {
-        if (from < FirstIndex || from > LastIndex) return 0;
+        if (from < FirstIndex || from > LastIndex)
+            return 0;
         to = LogIndex.Min(to, LastIndex);
         int count = 0;
         long bytes = 0;
         if (from <= Durable)
         {
             count = _stored.ReadNow(from, LogIndex.Min(to, Durable), maxBytes, into);
-            for (int i = into.Count - count; i < into.Count; i++) bytes += into[i].SizeBytes;
-            if (count == 0 || from + count <= Durable) return count;
+            for (int i = into.Count - count; i < into.Count; i++)
+                bytes += into[i].SizeBytes;
+            if (count == 0 || from + count <= Durable)
+                return count;
         }
 
         for (LogIndex at = from + count; at <= to; at = at.Next)
         {
             LogEntry entry = _unstable[(int)(at - Durable) - 1];
             bytes += entry.SizeBytes;
-            if (bytes > maxBytes && count > 0) break;
+            if (bytes > maxBytes && count > 0)
+                break;
             into.Add(entry);
             count++;
         }
@@ -199,7 +215,8 @@ internal sealed class LogView
 
     private void RemoveUnstable(int from, int count)
     {
-        for (int i = from; i < from + count; i++) UnstableBytes -= _unstable[i].SizeBytes;
+        for (int i = from; i < from + count; i++)
+            UnstableBytes -= _unstable[i].SizeBytes;
         _unstable.RemoveRange(from, count);
     }
 

@@ -9,9 +9,7 @@ namespace RaftQueue.Consensus;
 /// </summary>
 public sealed class Message
 {
-    public Message()
-    {
-    }
+    public Message() { }
 
     /// <summary>Creates a message from this node in its current term.</summary>
     internal Message(NodeState sender, MessageKind kind, NodeId to)
@@ -48,7 +46,9 @@ public sealed class Message
     /// <summary>The leader's commit index (Append, Heartbeat).</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.IsLogStalled"/>.</summary>
+    /// <summary>
+    /// In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.IsLogStalled"/>.
+    /// </summary>
     public bool Reject { get; init; }
 
     /// <summary>In a rejecting AppendReply, the follower's last entry that may match.</summary>

@@ -49,7 +49,9 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// stall.
     /// </summary>
     public long ApplyStuckMs =>
-        LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs : ApplyStuckSinceMs is { } since ? Math.Max(0, NowMs - since) : 0;
+        LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs
+        : ApplyStuckSinceMs is { } since ? Math.Max(0, NowMs - since)
+        : 0;
 
     /// <summary>See <see cref="RaftNode.IsApplyStalled"/>.</summary>
     public bool IsApplyStalled => ApplyStuckMs > Options.ElectionTimeoutMs;
@@ -88,7 +90,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
         Durable = durable;
         Term = durable.Term;
         Vote = durable.Vote;
-        if (term > Term) StartTerm(term, NodeId.None);
+        if (term > Term)
+            StartTerm(term, NodeId.None);
         CommitIndex = commit;
     }
 
@@ -106,7 +109,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public void CastVote(NodeId candidate)
     {
         Invariant.That(Vote.IsNone || Vote == candidate, "a node votes at most once per term");
-        if (Vote == candidate) return;
+        if (Vote == candidate)
+            return;
         Vote = candidate;
         Effects.HardStateToSave = new HardState(Term, Vote);
     }
@@ -114,7 +118,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>Records a durable hard state. Returns false if a newer one was already known to be durable.</summary>
     public bool HardStatePersisted(HardState state)
     {
-        if (state.Term < Durable.Term || (state.Term == Durable.Term && !Durable.Vote.IsNone)) return false;
+        if (state.Term < Durable.Term || (state.Term == Durable.Term && !Durable.Vote.IsNone))
+            return false;
         Invariant.That(state.Term <= Term, "the durable term does not exceed the current term");
         Durable = state;
         return true;
@@ -122,7 +127,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public void SetRole(Role role, NodeId leader)
     {
-        if (Role == role && Leader == leader) return;
+        if (Role == role && Leader == leader)
+            return;
         Role = role;
         Leader = leader;
         Effects.RoleChanged = true;
@@ -131,7 +137,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public void Commit(LogIndex index)
     {
         Invariant.That(index <= Log.LastIndex, "the commit index does not exceed the last index");
-        if (index <= CommitIndex) return;
+        if (index <= CommitIndex)
+            return;
         CommitIndex = index;
         Effects.CommitAdvanced = true;
     }
@@ -140,7 +147,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public void Append(LogEntry entry)
     {
         Invariant.That(entry.Index > CommitIndex, "a committed entry is never overwritten");
-        if (entry.Index <= Log.LastIndex && Membership.Truncate(entry.Index)) Effects.MembershipChanged = true;
+        if (entry.Index <= Log.LastIndex && Membership.Truncate(entry.Index))
+            Effects.MembershipChanged = true;
         Log.Append(entry);
         Effects.Write(entry);
         if (entry.Membership is { } record)

@@ -15,4 +15,5 @@ public readonly record struct PeerProgress(
     long LastHeardMs,
     bool IsLearner,
     long InflightBytes,
-    bool IsUnfit);
+    bool IsUnfit
+);

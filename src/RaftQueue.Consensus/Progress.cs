@@ -77,7 +77,8 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     {
         Active = true;
         LastHeardMs = nowMs;
-        if (round > Round) Round = round;
+        if (round > Round)
+            Round = round;
     }
 
     public void RecordApplyStall(long stuckMs, long nowMs)
@@ -147,8 +148,8 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     }
 
     /// <summary>
-    /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possibleMatch"/> is the last
-    /// entry that may match. Returns false if the rejection is stale. A peer that rejects a probe for entries that it once
+    /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possibleMatch"/> is the
+    /// last entry that may match. Returns false if the rejection is stale. A peer that rejects a probe for entries that it once
     /// acknowledged has lost them to corruption and is below its vote floor. Its match index then moves back, but the commit
     /// index does not.
     /// </summary>

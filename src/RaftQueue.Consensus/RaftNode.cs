@@ -27,7 +27,8 @@ public sealed class RaftNode
         var log = new LogView(stored, start);
         _state = new NodeState(options, log, random) { NowMs = nowMs };
         _state.Restore(start.HardState ?? default, log.LastTerm, start.CheckpointIndex);
-        if (start.CheckpointMembership is { } record) _state.Membership.Reset(start.CheckpointIndex, record);
+        if (start.CheckpointMembership is { } record)
+            _state.Membership.Reset(start.CheckpointIndex, record);
         FindMemberships(stored);
         if (!log.ContinuesCheckpoint && (checkpoint || log.LostTail is not null))
         {
@@ -155,12 +156,20 @@ public sealed class RaftNode
     /// <summary>
     /// Set by the caller if this node can replicate but should not lead, as with a full disk. Leaders prefer other successors.
     /// </summary>
-    public bool IsUnfit { get => _state.IsUnfit; set => _state.IsUnfit = value; }
+    public bool IsUnfit
+    {
+        get => _state.IsUnfit;
+        set => _state.IsUnfit = value;
+    }
 
     /// <summary>
     /// Set by the caller if this node would benefit from a checkpoint. Heartbeat replies report this to the leader.
     /// </summary>
-    public bool WantsCheckpoint { get => _state.WantsCheckpoint; set => _state.WantsCheckpoint = value; }
+    public bool WantsCheckpoint
+    {
+        get => _state.WantsCheckpoint;
+        set => _state.WantsCheckpoint = value;
+    }
 
     /// <summary>On a leader, whether this node or any responsive peer wants a checkpoint.</summary>
     public bool IsCheckpointWanted => _state.WantsCheckpoint || _replication.IsCheckpointWanted();
@@ -182,9 +191,14 @@ public sealed class RaftNode
     {
         get
         {
-            if (_elections.HardStateLost) return long.MaxValue;
-            if (Role != Role.Leader) return _elections.DeadlineMs;
-            long replication = Math.Min(Math.Min(_replication.HeartbeatDueMs, _replication.QuorumCheckMs), _replication.CommitNoticeDueMs);
+            if (_elections.HardStateLost)
+                return long.MaxValue;
+            if (Role != Role.Leader)
+                return _elections.DeadlineMs;
+            long replication = Math.Min(
+                Math.Min(_replication.HeartbeatDueMs, _replication.QuorumCheckMs),
+                _replication.CommitNoticeDueMs
+            );
             return Math.Min(replication, _transfer.DeadlineMs);
         }
     }
@@ -193,7 +207,8 @@ public sealed class RaftNode
     public void Tick(long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_elections.HardStateLost) return;
+        if (_elections.HardStateLost)
+            return;
         if (Role != Role.Leader)
         {
             _elections.Tick();
@@ -201,7 +216,8 @@ public sealed class RaftNode
         }
 
         _transfer.Tick();
-        if (_replication.Tick()) return;
+        if (_replication.Tick())
+            return;
         LastStepDownReason = "no quorum responded within an election timeout";
         BecomeFollower(NodeId.None);
     }
@@ -212,7 +228,8 @@ public sealed class RaftNode
     public void Step(Message message, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!ShouldAccept(message)) return;
+        if (!ShouldAccept(message))
+            return;
         if (message.Term < Term)
         {
             RejectStaleTerm(message);
@@ -222,17 +239,20 @@ public sealed class RaftNode
         bool isPreVote = message.Kind == MessageKind.PreVote || (message.Kind == MessageKind.PreVoteReply && !message.Reject);
         if (message.Term > Term && !isPreVote)
         {
-            if (message.Kind == MessageKind.Vote && !_elections.ShouldConsider(message)) return;
+            if (message.Kind == MessageKind.Vote && !_elections.ShouldConsider(message))
+                return;
             StartTerm(message.Term, NodeId.None);
             BecomeFollower(NodeId.None);
         }
 
         Dispatch(message);
-        if (Role == Role.Leader) AdvanceLeadership();
+        if (Role == Role.Leader)
+            AdvanceLeadership();
     }
 
     /// <summary>Whether <see cref="Propose"/> would accept commands now. Check this before building a large entry.</summary>
-    public bool AcceptsCommands => Role == Role.Leader && !_transfer.IsRunning && _state.IsBootstrapped && !_replication.IsBacklogFull;
+    public bool AcceptsCommands =>
+        Role == Role.Leader && !_transfer.IsRunning && _state.IsBootstrapped && !_replication.IsBacklogFull;
 
     /// <summary>
     /// Appends an entry on the leader, requests that it be written, and replicates it. The entry must have the current
@@ -245,13 +265,19 @@ public sealed class RaftNode
     public ProposeResult Propose(LogEntry entry, long nowMs, bool awaitedElsewhere = true)
     {
         AdvanceTo(nowMs);
-        if (Role != Role.Leader) return ProposeResult.NotLeader;
-        if (_transfer.IsRunning) return ProposeResult.Transferring;
-        Invariant.That(entry.Term == Term && entry.Index == LastIndex.Next, "a proposal has the leader's term and the next log index");
+        if (Role != Role.Leader)
+            return ProposeResult.NotLeader;
+        if (_transfer.IsRunning)
+            return ProposeResult.Transferring;
+        Invariant.That(
+            entry.Term == Term && entry.Index == LastIndex.Next,
+            "a proposal has the leader's term and the next log index"
+        );
         Invariant.That(entry.Header.Shard == _state.Options.Shard, "a proposal belongs to the shard");
         if (entry.Membership is { } record)
         {
-            if (!record.Equals(_changes.Wanted)) return ProposeResult.NotWanted;
+            if (!record.Equals(_changes.Wanted))
+                return ProposeResult.NotWanted;
             _changes.Proposed();
         }
         else if (!AcceptsCommands)
@@ -272,7 +298,8 @@ public sealed class RaftNode
     public void Persisted(LogIndex index, Term term, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_elections.HardStateLost || !_state.Log.Persisted(index, term)) return;
+        if (_elections.HardStateLost || !_state.Log.Persisted(index, term))
+            return;
         if (Role == Role.Leader)
         {
             _replication.AdvanceCommitIndex();
@@ -288,7 +315,8 @@ public sealed class RaftNode
     public void HardStatePersisted(HardState state, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!_state.HardStatePersisted(state)) return;
+        if (!_state.HardStatePersisted(state))
+            return;
         _messages.ReleaseHeld();
         _elections.HardStatePersisted();
     }
@@ -298,7 +326,8 @@ public sealed class RaftNode
     /// </summary>
     public void Compacted(LogIndex upTo, Term term, MembershipRecord membership)
     {
-        if (upTo <= _state.Log.CheckpointIndex) return;
+        if (upTo <= _state.Log.CheckpointIndex)
+            return;
         Invariant.That(upTo <= CommitIndex, "a checkpoint covers only committed entries");
         Invariant.That(_state.Log.TermAt(upTo) is not { } held || held == term, "a checkpoint's term matches the local log");
         _state.Log.Compact(upTo, term);
@@ -312,13 +341,18 @@ public sealed class RaftNode
     public void InstallCheckpoint(LogIndex index, Term term, MembershipRecord membership, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (index <= CommitIndex || _elections.HardStateLost) return;
+        if (index <= CommitIndex || _elections.HardStateLost)
+            return;
         // Another leader has committed entries that this node does not know about, so it must stop leading or campaigning.
-        if (Role != Role.Follower) BecomeFollower(NodeId.None);
-        if (term > Term) StartTerm(term, NodeId.None);
+        if (Role != Role.Follower)
+            BecomeFollower(NodeId.None);
+        if (term > Term)
+            StartTerm(term, NodeId.None);
         bool keepsTail = _state.Log.Install(index, term);
-        if (keepsTail) _state.Membership.Compact(index, membership);
-        else _state.Membership.Reset(index, membership);
+        if (keepsTail)
+            _state.Membership.Compact(index, membership);
+        else
+            _state.Membership.Reset(index, membership);
         if (!keepsTail)
         {
             Effects.EntriesToWrite.Clear();
@@ -327,7 +361,8 @@ public sealed class RaftNode
 
         Effects.MembershipChanged = true;
         _state.Commit(index);
-        if (Effects.Checkpoint is { } requested && requested.Index <= index) Effects.Checkpoint = null;
+        if (Effects.Checkpoint is { } requested && requested.Index <= index)
+            Effects.Checkpoint = null;
         _elections.LogChanged();
         _following.CheckpointInstalled(index);
     }
@@ -338,8 +373,10 @@ public sealed class RaftNode
     public void RequestRead(ulong context, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!LeaderReady) _reads.Reject(context);
-        else if (_reads.Add(context)) _replication.SendRound();
+        if (!LeaderReady)
+            _reads.Reject(context);
+        else if (_reads.Add(context))
+            _replication.SendRound();
     }
 
     /// <summary>
@@ -356,7 +393,8 @@ public sealed class RaftNode
     {
         AdvanceTo(nowMs);
         _elections.PeerOpened(peer);
-        if (Role == Role.Leader) _replication.PeerOpened(peer);
+        if (Role == Role.Leader)
+            _replication.PeerOpened(peer);
     }
 
     /// <summary>
@@ -365,7 +403,8 @@ public sealed class RaftNode
     public void ConnectionClosed(NodeId peer, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (!_elections.HardStateLost) _elections.PeerClosed(peer);
+        if (!_elections.HardStateLost)
+            _elections.PeerClosed(peer);
     }
 
     /// <summary>
@@ -375,7 +414,8 @@ public sealed class RaftNode
     public void Bootstrap(MembershipRecord initial, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (_state.IsBootstrapped || Membership is not null) return;
+        if (_state.IsBootstrapped || Membership is not null)
+            return;
         Invariant.That(!initial.IsJoint, "the initial membership is not joint");
         _state.Membership.SetProvisional(initial);
         Effects.MembershipChanged = true;
@@ -389,7 +429,8 @@ public sealed class RaftNode
     public void PeerIncarnation(NodeId peer, Incarnation seen, MemberInfo info, long nowMs)
     {
         AdvanceTo(nowMs);
-        if (Role != Role.Leader) return;
+        if (Role != Role.Leader)
+            return;
         _changes.Swap(info with { Id = peer, Incarnation = seen });
     }
 
@@ -411,8 +452,10 @@ public sealed class RaftNode
     {
         AdvanceTo(nowMs);
         LastStepDownReason = reason;
-        if (Role == Role.Leader) HandOffLeadership();
-        else if (Role != Role.Follower) BecomeFollower(NodeId.None);
+        if (Role == Role.Leader)
+            HandOffLeadership();
+        else if (Role != Role.Follower)
+            BecomeFollower(NodeId.None);
         _elections.SuppressCampaigns();
     }
 
@@ -432,11 +475,19 @@ public sealed class RaftNode
 
     /// <summary>Returns a snapshot of the leader's view of its followers and learners. Empty on other nodes.</summary>
     public IReadOnlyList<PeerProgress> DescribePeers() =>
-    [
-        .. _replication.Peers.Select(peer => new PeerProgress(
-            peer.Id, peer.Incarnation, peer.Match, peer.Next, peer.State, peer.LastHeardMs,
-            Membership?.IsVoter(peer.Id) == false, peer.InflightBytes, peer.IsLogStalled || peer.IsUnfit)),
-    ];
+        [
+            .. _replication.Peers.Select(peer => new PeerProgress(
+                peer.Id,
+                peer.Incarnation,
+                peer.Match,
+                peer.Next,
+                peer.State,
+                peer.LastHeardMs,
+                Membership?.IsVoter(peer.Id) == false,
+                peer.InflightBytes,
+                peer.IsLogStalled || peer.IsUnfit
+            )),
+        ];
 
     /// <summary>Starts a higher term and discards the state of the previous one.</summary>
     internal void StartTerm(Term term, NodeId vote)
@@ -448,7 +499,10 @@ public sealed class RaftNode
 
     internal void BecomeLeader()
     {
-        Invariant.That(Role == Role.Candidate && _state.Vote == _state.Self, "a new leader was a candidate that voted for itself");
+        Invariant.That(
+            Role == Role.Candidate && _state.Vote == _state.Self,
+            "a new leader was a candidate that voted for itself"
+        );
         _state.SetRole(Role.Leader, _state.Self);
         _changes.Begin();
         _transfer.End();
@@ -459,7 +513,8 @@ public sealed class RaftNode
     {
         bool led = Role == Role.Leader;
         _state.SetRole(Role.Follower, leader);
-        if (!led) return;
+        if (!led)
+            return;
         _transfer.End();
         _replication.End();
         _elections.RoundEnded();
@@ -468,14 +523,16 @@ public sealed class RaftNode
     private void HandOffLeadership()
     {
         NodeId successor = _transfer.BestSuccessor();
-        if (!successor.IsNone) _messages.TimeoutNow(successor);
+        if (!successor.IsNone)
+            _messages.TimeoutNow(successor);
         BecomeFollower(NodeId.None);
     }
 
     /// <summary>Called after any input that may have advanced the leader's commit index or a follower's match index.</summary>
     private void AdvanceLeadership()
     {
-        if (Role != Role.Leader) return;
+        if (Role != Role.Leader)
+            return;
         _transfer.Advance();
         bool settled = _state.Membership.CurrentIndex <= CommitIndex && !Membership!.IsJoint;
         if (settled && _state.IsBootstrapped && !_state.IsVoter)
@@ -489,20 +546,31 @@ public sealed class RaftNode
     private void AdvanceTo(long nowMs)
     {
         long gap = nowMs - _state.NowMs;
-        if (gap <= 0) return;
+        if (gap <= 0)
+            return;
         _state.NowMs = nowMs;
-        if (Role == Role.Leader && gap > _state.Options.ElectionTimeoutMs) _replication.ResumeAfterPause();
+        if (Role == Role.Leader && gap > _state.Options.ElectionTimeoutMs)
+            _replication.ResumeAfterPause();
     }
 
     private bool ShouldAccept(Message message)
     {
-        if (_elections.HardStateLost) return false;
-        if (message.To != _state.Self || message.From == _state.Self || message.From.IsNone) return false;
-        if (message.Shard != _state.Options.Shard || message.Term.Value < 0) return false;
-        if (Membership is null && IsFromOtherCluster(message)) return false;
-        bool counted = message.Kind is MessageKind.PreVoteReply or MessageKind.VoteReply
-            or MessageKind.AppendReply or MessageKind.HeartbeatReply;
-        if (!counted || message.FromIncarnation.IsNone) return true;
+        if (_elections.HardStateLost)
+            return false;
+        if (message.To != _state.Self || message.From == _state.Self || message.From.IsNone)
+            return false;
+        if (message.Shard != _state.Options.Shard || message.Term.Value < 0)
+            return false;
+        if (Membership is null && IsFromOtherCluster(message))
+            return false;
+        bool counted =
+            message.Kind
+            is MessageKind.PreVoteReply
+                or MessageKind.VoteReply
+                or MessageKind.AppendReply
+                or MessageKind.HeartbeatReply;
+        if (!counted || message.FromIncarnation.IsNone)
+            return true;
 
         // Only replies that count toward a quorum are checked, because a lagging node may not know the leader's incarnation yet.
         return Membership?.Find(message.From) is not { } member || member.Incarnation == message.FromIncarnation;
@@ -516,7 +584,9 @@ public sealed class RaftNode
     private bool IsFromOtherCluster(Message message)
     {
         LogIndex end = _state.Log.CheckpointIndex;
-        bool describesLog = message.Kind is MessageKind.Append or MessageKind.CheckpointOffer || (message.Kind == MessageKind.Heartbeat && message.Index.Value > 0);
+        bool describesLog =
+            message.Kind is MessageKind.Append or MessageKind.CheckpointOffer
+            || (message.Kind == MessageKind.Heartbeat && message.Index.Value > 0);
         return describesLog && (message.Index < end || (message.Index == end && message.LogTerm != _state.Log.CheckpointTerm));
     }
 
@@ -559,10 +629,12 @@ public sealed class RaftNode
                 _elections.HandleVoteReply(message);
                 break;
             case MessageKind.AppendReply:
-                if (_replication.PeerOf(message.From) is { } follower) _replication.HandleAppendReply(follower, message);
+                if (_replication.PeerOf(message.From) is { } follower)
+                    _replication.HandleAppendReply(follower, message);
                 break;
             case MessageKind.HeartbeatReply:
-                if (_replication.PeerOf(message.From) is { } peer) _replication.HandleHeartbeatReply(peer, message);
+                if (_replication.PeerOf(message.From) is { } peer)
+                    _replication.HandleHeartbeatReply(peer, message);
                 break;
             case MessageKind.Append:
             case MessageKind.Heartbeat:
@@ -570,7 +642,8 @@ public sealed class RaftNode
                 Follow(message);
                 break;
             case MessageKind.TimeoutNow:
-                if (Leader == message.From) _elections.HandleTimeoutNow();
+                if (Leader == message.From)
+                    _elections.HandleTimeoutNow();
                 break;
         }
     }
@@ -607,7 +680,8 @@ public sealed class RaftNode
             Invariant.That(count > 0, "entries after the checkpoint are readable at startup");
             foreach (LogEntry entry in slice)
             {
-                if (entry.Membership is { } record) _state.Membership.Append(entry.Index, record);
+                if (entry.Membership is { } record)
+                    _state.Membership.Append(entry.Index, record);
             }
 
             at += count;

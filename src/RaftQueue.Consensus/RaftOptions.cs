@@ -44,8 +44,14 @@ public sealed record RaftOptions
     internal void Check()
     {
         Invariant.That(Self.Value > 0 && !SelfIncarnation.IsNone, "a node has an id and an incarnation");
-        Invariant.That(CommitNoticeMs >= 0 && CommitNoticeMs < HeartbeatMs, "the commit notice delay is not negative and is shorter than the heartbeat interval");
-        Invariant.That(HeartbeatMs > 0 && ElectionTimeoutMs >= 2 * HeartbeatMs, "an election timeout is at least two heartbeat intervals");
+        Invariant.That(
+            CommitNoticeMs >= 0 && CommitNoticeMs < HeartbeatMs,
+            "the commit notice delay is not negative and is shorter than the heartbeat interval"
+        );
+        Invariant.That(
+            HeartbeatMs > 0 && ElectionTimeoutMs >= 2 * HeartbeatMs,
+            "an election timeout is at least two heartbeat intervals"
+        );
         Invariant.That(MaxInflightBytes > 0 && MaxInflightMessages > 0 && MaxAppendBytes > 0, "the window is not empty");
         Invariant.That(MaxUncommittedBytes > 0 && MaxPendingReads > 0, "limits are positive");
     }

@@ -57,7 +57,8 @@ internal sealed class Reads(NodeState state)
     /// </summary>
     public bool Confirm(ulong round)
     {
-        if (round > Confirmed) Confirmed = round;
+        if (round > Confirmed)
+            Confirmed = round;
         while (_pending.TryPeek(out Pending read) && read.Round <= Confirmed)
         {
             _pending.Dequeue();
@@ -80,7 +81,8 @@ internal sealed class Reads(NodeState state)
 
     public void RejectAll()
     {
-        while (_pending.TryDequeue(out Pending read)) Reject(read.Context);
+        while (_pending.TryDequeue(out Pending read))
+            Reject(read.Context);
     }
 
     private readonly record struct Pending(ulong Context, LogIndex Index, ulong Round);

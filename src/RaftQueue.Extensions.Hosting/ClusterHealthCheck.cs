@@ -8,7 +8,10 @@ namespace RaftQueue.Extensions.Hosting;
 /// </summary>
 internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues failingQueues) : IHealthCheck
 {
-    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context,
+        CancellationToken cancellationToken = default
+    )
     {
         try
         {
@@ -16,7 +19,11 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues f
             if (cluster.Shards.Any(shard => shard.Leader is null))
                 return new HealthCheckResult(context.Registration.FailureStatus, $"Node {cluster.NodeId} reports no leader.");
             foreach ((string queue, Exception error) in failingQueues)
-                return new HealthCheckResult(context.Registration.FailureStatus, $"Cannot lease jobs from queue {queue}: {error.Message}", error);
+                return new HealthCheckResult(
+                    context.Registration.FailureStatus,
+                    $"Cannot lease jobs from queue {queue}: {error.Message}",
+                    error
+                );
             return HealthCheckResult.Healthy();
         }
         catch (RaftQueueException exception)

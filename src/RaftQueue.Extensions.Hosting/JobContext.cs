@@ -62,7 +62,8 @@ public sealed class JobContext
         if (Job.Dependencies.Any(job => job.ResultOmitted))
         {
             throw new InvalidOperationException(
-                "The results of the job's dependencies exceed 8 MiB. Read them with RaftQueueClient.ListDependenciesAsync.");
+                "The results of the job's dependencies exceed 8 MiB. Read them with RaftQueueClient.ListDependenciesAsync."
+            );
         }
 
         return [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(json))];

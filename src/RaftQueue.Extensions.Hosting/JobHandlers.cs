@@ -16,9 +16,11 @@ internal sealed class JobHandlers
         Queue = queue;
         _registrations = registrations;
         Registration[] untyped = [.. registrations.Where(handler => handler.Types.Count == 0)];
-        if (untyped.Length > 1) throw Conflict(untyped[0], untyped[1], "jobs without a type");
+        if (untyped.Length > 1)
+            throw Conflict(untyped[0], untyped[1], "jobs without a type");
         _untyped = registrations is [var only] ? only : untyped.FirstOrDefault();
-        foreach (Registration handler in registrations) Claim(handler, handler.Types);
+        foreach (Registration handler in registrations)
+            Claim(handler, handler.Types);
 
         // A handler for the derived type itself takes precedence over a handler for its base type.
         HashSet<string> claimed = new(_byType.Keys, StringComparer.Ordinal);
@@ -36,7 +38,8 @@ internal sealed class JobHandlers
         string Queue,
         IReadOnlyList<string> Types,
         Func<WorkerOptions, WorkerOptions>? Configure,
-        Func<JobContext, CancellationToken, Task> HandleAsync)
+        Func<JobContext, CancellationToken, Task> HandleAsync
+    )
     {
         /// <summary>The handler's class, for error messages.</summary>
         public Type? Handler { get; init; }
@@ -51,7 +54,11 @@ internal sealed class JobHandlers
     public IEnumerable<string> Types => _byType.Keys;
 
     public static IReadOnlyList<JobHandlers> Of(IEnumerable<Registration> registrations) =>
-        [.. registrations.GroupBy(handler => handler.Queue, StringComparer.Ordinal).Select(queue => new JobHandlers(queue.Key, [.. queue]))];
+        [
+            .. registrations
+                .GroupBy(handler => handler.Queue, StringComparer.Ordinal)
+                .Select(queue => new JobHandlers(queue.Key, [.. queue])),
+        ];
 
     public WorkerOptions Configure(WorkerOptions options) =>
         _registrations.Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
@@ -65,12 +72,21 @@ internal sealed class JobHandlers
         type is null ? _untyped : _byType.GetValueOrDefault(type) ?? (_registrations is [{ Types.Count: 0 } only] ? only : null);
 
     /// <summary>Runs a handler inside the registered filters.</summary>
-    public static async Task<JobOutcome> HandleAsync(Registration handler, IServiceProvider services, JobRun run, CancellationToken cancellationToken)
+    public static async Task<JobOutcome> HandleAsync(
+        Registration handler,
+        IServiceProvider services,
+        JobRun run,
+        CancellationToken cancellationToken
+    )
     {
         await using AsyncServiceScope scope = services.CreateAsyncScope();
         var context = new JobContext(run, scope.ServiceProvider);
         int? followUpsBefore = null;
-        Func<Task> handle = BuildPipeline(services, (filter, next) => filter.HandleAsync(context, next, cancellationToken), CallHandlerAsync);
+        Func<Task> handle = BuildPipeline(
+            services,
+            (filter, next) => filter.HandleAsync(context, next, cancellationToken),
+            CallHandlerAsync
+        );
         await handle().ConfigureAwait(false);
         return context.Outcome;
 
@@ -96,18 +112,24 @@ internal sealed class JobHandlers
     public static Func<EnqueueContext, Func<Task>, Task> CreateEnqueueFilter(IServiceProvider services) =>
         (context, send) => BuildPipeline(services, (filter, next) => filter.EnqueueAsync(context, next), send)();
 
-    private static Func<Task> BuildPipeline(IServiceProvider services, Func<IJobFilter, Func<Task>, Task> call, Func<Task> last) =>
-        services.GetServices<IJobFilter>().Reverse().Aggregate(last, (next, filter) => () => call(filter, next));
+    private static Func<Task> BuildPipeline(
+        IServiceProvider services,
+        Func<IJobFilter, Func<Task>, Task> call,
+        Func<Task> last
+    ) => services.GetServices<IJobFilter>().Reverse().Aggregate(last, (next, filter) => () => call(filter, next));
 
     private void Claim(Registration handler, IEnumerable<string> types)
     {
         foreach (string type in types.Distinct(StringComparer.Ordinal))
         {
-            if (!_byType.TryAdd(type, handler)) throw Conflict(_byType[type], handler, $"jobs of type \"{type}\"");
+            if (!_byType.TryAdd(type, handler))
+                throw Conflict(_byType[type], handler, $"jobs of type \"{type}\"");
         }
     }
 
-    private InvalidOperationException Conflict(Registration first, Registration second, string jobs) => new(
-        $"The handlers {first.Handler} and {second.Handler} of queue \"{Queue}\" both claim {jobs}. "
-        + "Remove one registration, or give them distinct names with [JobType] or the types argument of AddJobHandler.");
+    private InvalidOperationException Conflict(Registration first, Registration second, string jobs) =>
+        new(
+            $"The handlers {first.Handler} and {second.Handler} of queue \"{Queue}\" both claim {jobs}. "
+                + "Remove one registration, or give them distinct names with [JobType] or the types argument of AddJobHandler."
+        );
 }

@@ -7,9 +7,13 @@ namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>Runs one worker for each queue that has handlers, for the lifetime of the application.</summary>
 internal sealed class JobWorkers(
-    RaftQueueClient client, IEnumerable<JobHandlers.Registration> registrations, IServiceProvider services, FailingQueues failingQueues,
-    IOptions<HostOptions> host, ILogger<JobWorkers> logger)
-    : IHostedService, IDisposable
+    RaftQueueClient client,
+    IEnumerable<JobHandlers.Registration> registrations,
+    IServiceProvider services,
+    FailingQueues failingQueues,
+    IOptions<HostOptions> host,
+    ILogger<JobWorkers> logger
+) : IHostedService, IDisposable
 {
     /// <summary>Running jobs are cancelled this long before the shutdown timeout, which leaves time to release them.</summary>
     private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(3);
@@ -20,8 +24,12 @@ internal sealed class JobWorkers(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _workers = Task.WhenAll(JobHandlers.Of(registrations).Select(handlers => new QueueWorker(client, handlers, services, failingQueues, logger))
-            .Select(worker => Task.Run(() => worker.RunAsync(_stop.Token, _abort.Token), CancellationToken.None)));
+        _workers = Task.WhenAll(
+            JobHandlers
+                .Of(registrations)
+                .Select(handlers => new QueueWorker(client, handlers, services, failingQueues, logger))
+                .Select(worker => Task.Run(() => worker.RunAsync(_stop.Token, _abort.Token), CancellationToken.None))
+        );
         return Task.CompletedTask;
     }
 
@@ -35,7 +43,8 @@ internal sealed class JobWorkers(
         _abort.CancelAfter(shutdownTimeout > ReleaseTime * 2 ? shutdownTimeout - ReleaseTime : shutdownTimeout / 2);
         await _stop.CancelAsync().ConfigureAwait(false);
         await Task.WhenAny(_workers, Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken)).ConfigureAwait(false);
-        if (_workers.IsCompleted) await _workers.ConfigureAwait(false);
+        if (_workers.IsCompleted)
+            await _workers.ConfigureAwait(false);
     }
 
     public void Dispose()

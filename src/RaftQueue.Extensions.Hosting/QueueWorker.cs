@@ -8,7 +8,12 @@ namespace RaftQueue.Extensions.Hosting;
 /// The worker of one queue. It dispatches jobs to their handlers, logs failures, and restarts itself after any error.
 /// </summary>
 internal sealed class QueueWorker(
-    RaftQueueClient client, JobHandlers handlers, IServiceProvider services, FailingQueues failingQueues, ILogger logger)
+    RaftQueueClient client,
+    JobHandlers handlers,
+    IServiceProvider services,
+    FailingQueues failingQueues,
+    ILogger logger
+)
 {
     private const int DefaultConcurrency = 10;
 
@@ -25,14 +30,20 @@ internal sealed class QueueWorker(
         {
             try
             {
-                WorkerOptions options = handlers.Configure(new WorkerOptions { Queues = [handlers.Queue], Concurrency = DefaultConcurrency });
+                WorkerOptions options = handlers.Configure(
+                    new WorkerOptions { Queues = [handlers.Queue], Concurrency = DefaultConcurrency }
+                );
                 options = options with
                 {
                     OnError = LogError + options.OnError,
                     OnFinished = LogFinished + options.OnFinished,
                     OnLeaseRequest = TrackLeaseRequest,
                 };
-                logger.LogInformation("Processing queue {Queue} with concurrency {Concurrency}", handlers.Queue, options.Concurrency);
+                logger.LogInformation(
+                    "Processing queue {Queue} with concurrency {Concurrency}",
+                    handlers.Queue,
+                    options.Concurrency
+                );
                 await new Worker(client, options, HandleAsync).RunAsync(stoppingToken, abortToken).ConfigureAwait(false);
                 return;
             }
@@ -52,15 +63,27 @@ internal sealed class QueueWorker(
     /// </summary>
     internal static TimeSpan GetReleaseDelay(Job job)
     {
-        DateTimeOffset[] starts = [.. job.Attempts.Reverse().TakeWhile(attempt => attempt.Outcome is "running" or "released").Select(attempt => attempt.StartedAt)];
+        DateTimeOffset[] starts =
+        [
+            .. job
+                .Attempts.Reverse()
+                .TakeWhile(attempt => attempt.Outcome is "running" or "released")
+                .Select(attempt => attempt.StartedAt),
+        ];
         long elapsedTicks = starts.Length == 0 ? 0 : (starts[0] - starts[^1]).Ticks;
         return TimeSpan.FromTicks(Math.Clamp(elapsedTicks / 2, MinReleaseDelay.Ticks, MaxReleaseDelay.Ticks));
     }
 
     private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
     {
-        if (handlers.Find(run.Job.Type) is not { } handler) return ReleaseUnhandled(run.Job);
-        using IDisposable? scope = logger.BeginScope("Job {Queue}/{JobId}, attempt {Attempt}", run.Job.Queue, run.Job.Id, run.Job.Attempt);
+        if (handlers.Find(run.Job.Type) is not { } handler)
+            return ReleaseUnhandled(run.Job);
+        using IDisposable? scope = logger.BeginScope(
+            "Job {Queue}/{JobId}, attempt {Attempt}",
+            run.Job.Queue,
+            run.Job.Id,
+            run.Job.Attempt
+        );
         return await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
     }
 
@@ -69,9 +92,13 @@ internal sealed class QueueWorker(
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
             logger.LogWarning(
-                "Queue {Queue} has jobs {Type}, but this application has no handler for them, so they are released for other workers. "
-                + "Handled types: {Types}",
-                handlers.Queue, job.Type is null ? "without a type" : $"of type {job.Type}", string.Join(", ", handlers.Types));
+                "Queue {Queue} has jobs {Type}, but this application has no handler for them, "
+                    + "so they are released for other workers. "
+                    + "Handled types: {Types}",
+                handlers.Queue,
+                job.Type is null ? "without a type" : $"of type {job.Type}",
+                string.Join(", ", handlers.Types)
+            );
         }
 
         return JobOutcome.Release(GetReleaseDelay(job));
@@ -79,14 +106,17 @@ internal sealed class QueueWorker(
 
     private void TrackLeaseRequest(RaftQueueException? error)
     {
-        if (error is not null) failingQueues[handlers.Queue] = error;
-        else if (failingQueues.TryRemove(handlers.Queue, out _)) logger.LogInformation("Leasing from queue {Queue} has recovered", handlers.Queue);
+        if (error is not null)
+            failingQueues[handlers.Queue] = error;
+        else if (failingQueues.TryRemove(handlers.Queue, out _))
+            logger.LogInformation("Leasing from queue {Queue} has recovered", handlers.Queue);
     }
 
     private void LogError(RaftQueueException error)
     {
         LogLevel level = error.Status is >= 400 and < 500 and not 429 ? LogLevel.Error : LogLevel.Warning;
-        if (_errors.ShouldLog(error.Message)) logger.Log(level, "A request for queue {Queue} failed; still trying: {Error}", handlers.Queue, error.Message);
+        if (_errors.ShouldLog(error.Message))
+            logger.Log(level, "A request for queue {Queue} failed; still trying: {Error}", handlers.Queue, error.Message);
     }
 
     private void LogFinished(JobRun run, JobOutcome outcome, LeaseResult result)
@@ -97,8 +127,13 @@ internal sealed class QueueWorker(
         if (result.Status != LeaseStatus.Ok)
         {
             logger.LogWarning(
-                exception, "The outcome of job {Queue}/{JobId} was not confirmed ({Status}). Its lease has ended, and the job may run again elsewhere",
-                job.Queue, job.Id, result.Status);
+                exception,
+                "The outcome of job {Queue}/{JobId} was not confirmed ({Status}). Its lease has ended, "
+                    + "and the job may run again elsewhere",
+                job.Queue,
+                job.Id,
+                result.Status
+            );
         }
         else if (failure is not null && run.IsCancelRequested)
         {
@@ -108,8 +143,16 @@ internal sealed class QueueWorker(
         {
             bool isDead = run.IsPermanentFailure(failure);
             logger.Log(
-                isDead ? LogLevel.Error : LogLevel.Warning, exception, "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
-                job.Queue, job.Id, isDead ? "is dead" : "failed and will be retried", job.Attempt, job.MaxAttempts, exception?.Message ?? failure.Error);
+                isDead ? LogLevel.Error : LogLevel.Warning,
+                exception,
+                "Job {Queue}/{JobId} {Outcome}, attempt {Attempt} of {MaxAttempts}: {Error}",
+                job.Queue,
+                job.Id,
+                isDead ? "is dead" : "failed and will be retried",
+                job.Attempt,
+                job.MaxAttempts,
+                exception?.Message ?? failure.Error
+            );
         }
     }
 }

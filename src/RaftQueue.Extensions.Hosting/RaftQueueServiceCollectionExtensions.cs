@@ -21,22 +21,28 @@ public static partial class RaftQueueServiceCollectionExtensions
         services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [.. servers.Select(server => new Uri(server))] });
 
     /// <summary>Registers a <see cref="RaftQueueClient"/> with custom options.</summary>
-    public static IServiceCollection AddRaftQueue(this IServiceCollection services, Func<IServiceProvider, RaftQueueClientOptions> options)
+    public static IServiceCollection AddRaftQueue(
+        this IServiceCollection services,
+        Func<IServiceProvider, RaftQueueClientOptions> options
+    )
     {
         services.AddLogging();
         services.TryAddSingleton(provider =>
         {
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
             var recent = new RecentMessages();
-            return new RaftQueueClient(options(provider) with
-            {
-                OnNoResponse = error =>
+            return new RaftQueueClient(
+                options(provider) with
                 {
-                    string message = error?.Message ?? "the request is still waiting for a response";
-                    if (recent.ShouldLog(message)) logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
-                },
-                EnqueueFilter = JobHandlers.CreateEnqueueFilter(provider),
-            });
+                    OnNoResponse = error =>
+                    {
+                        string message = error?.Message ?? "the request is still waiting for a response";
+                        if (recent.ShouldLog(message))
+                            logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
+                    },
+                    EnqueueFilter = JobHandlers.CreateEnqueueFilter(provider),
+                }
+            );
         });
         return services;
     }
@@ -60,23 +66,30 @@ public static partial class RaftQueueServiceCollectionExtensions
     /// </param>
     /// <exception cref="ArgumentException">The queue name is invalid.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public static IServiceCollection AddJobHandler<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        this IServiceCollection services, string queue, Func<WorkerOptions, WorkerOptions>? configure = null, IReadOnlyList<string>? types = null)
+    public static IServiceCollection AddJobHandler<
+        TJob,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(
+        this IServiceCollection services,
+        string queue,
+        Func<WorkerOptions, WorkerOptions>? configure = null,
+        IReadOnlyList<string>? types = null
+    )
         where THandler : class, IJobHandler<TJob>
     {
-        if (!QueueName().IsMatch(queue)) throw new ArgumentException($"\"{queue}\" is not a valid queue name. Use 1 to 128 letters, digits and . _ : -", nameof(queue));
+        if (!QueueName().IsMatch(queue))
+            throw new ArgumentException(
+                $"\"{queue}\" is not a valid queue name. Use 1 to 128 letters, digits and . _ : -",
+                nameof(queue)
+            );
         services.TryAddScoped<THandler>();
         IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
         types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
         services.AddSingleton(new JobHandlers.Registration(queue, types, configure, static (context, cancellationToken) =>
-        {
-            TJob job = context.Services.GetRequiredService<RaftQueueClient>().ReadPayload<TJob>(context.Job);
-            return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
-        })
-        {
-            Handler = typeof(THandler),
-            DerivedTypes = derivedTypes,
-        });
+            {
+                TJob job = context.Services.GetRequiredService<RaftQueueClient>().ReadPayload<TJob>(context.Job);
+                return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
+            }) { Handler = typeof(THandler), DerivedTypes = derivedTypes });
         services.TryAddSingleton<FailingQueues>();
         services.AddHostedService<JobWorkers>();
         return services;
@@ -86,7 +99,11 @@ public static partial class RaftQueueServiceCollectionExtensions
     /// Adds a health check that verifies that the cluster is reachable and has a leader, and that the application's workers can
     /// lease jobs.
     /// </summary>
-    public static IHealthChecksBuilder AddRaftQueue(this IHealthChecksBuilder builder, string name = "raftqueue", HealthStatus? failureStatus = null)
+    public static IHealthChecksBuilder AddRaftQueue(
+        this IHealthChecksBuilder builder,
+        string name = "raftqueue",
+        HealthStatus? failureStatus = null
+    )
     {
         builder.Services.TryAddSingleton<FailingQueues>();
         return builder.AddCheck<ClusterHealthCheck>(name, failureStatus);

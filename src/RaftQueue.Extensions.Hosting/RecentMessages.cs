@@ -16,8 +16,10 @@ internal sealed class RecentMessages
     public bool ShouldLog(string message)
     {
         long now = Environment.TickCount64;
-        if (_loggedAt.TryGetValue(message, out long before) && now - before < RepeatIntervalMs) return false;
-        if (_loggedAt.Count >= Capacity) _loggedAt.Clear();
+        if (_loggedAt.TryGetValue(message, out long before) && now - before < RepeatIntervalMs)
+            return false;
+        if (_loggedAt.Count >= Capacity)
+            _loggedAt.Clear();
         _loggedAt[message] = now;
         return true;
     }

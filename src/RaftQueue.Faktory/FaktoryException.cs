@@ -11,19 +11,23 @@ internal sealed class FaktoryException(string message) : Exception(message)
 
     public static void ThrowIfFailed(in CommandOutcome outcome)
     {
-        if (ErrorOf(outcome) is { } error) throw new FaktoryException(error);
+        if (ErrorOf(outcome) is { } error)
+            throw new FaktoryException(error);
     }
 
     /// <summary>Returns the error message for an outcome, or null if the command succeeded.</summary>
-    public static string? ErrorOf(in CommandOutcome outcome) => outcome switch
-    {
-        { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } => null,
-        { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => "the command is too large; push fewer jobs at a time",
-        { Kind: OutcomeKind.NotApplied } => NoLeader,
-        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => "the outcome of the command is unknown; retry it",
-        { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue is full",
-        { Code: ResultCode.TooManyQueues } => "the maximum number of queues has been reached",
-        _ when RetryingRequests.IsTransientFailure(outcome) => "the cluster is at capacity; nothing was applied",
-        _ => "the cluster rejected the command as invalid; nothing was applied",
-    };
+    public static string? ErrorOf(in CommandOutcome outcome) =>
+        outcome switch
+        {
+            { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } => null,
+            { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } =>
+                "the command is too large; push fewer jobs at a time",
+            { Kind: OutcomeKind.NotApplied } => NoLeader,
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } =>
+                "the outcome of the command is unknown; retry it",
+            { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue is full",
+            { Code: ResultCode.TooManyQueues } => "the maximum number of queues has been reached",
+            _ when RetryingRequests.IsTransientFailure(outcome) => "the cluster is at capacity; nothing was applied",
+            _ => "the cluster rejected the command as invalid; nothing was applied",
+        };
 }

@@ -16,7 +16,14 @@ namespace RaftQueue.Faktory;
 /// <param name="limits">The size limits for clients.</param>
 /// <param name="password">The password, or null if none is required.</param>
 /// <param name="stopping">Signaled when the node is stopping, which disconnects idle clients.</param>
-public sealed class FaktoryFrontEnd(RetryingRequests requests, JobLists lists, IClock clock, FaktoryLimits limits, FaktoryPassword? password, CancellationToken stopping) : IDisposable
+public sealed class FaktoryFrontEnd(
+    RetryingRequests requests,
+    JobLists lists,
+    IClock clock,
+    FaktoryLimits limits,
+    FaktoryPassword? password,
+    CancellationToken stopping
+) : IDisposable
 {
     private readonly long _startedAt = clock.MonotonicMicroseconds;
     private long _connections;

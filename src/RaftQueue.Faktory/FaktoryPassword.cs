@@ -19,7 +19,8 @@ public sealed class FaktoryPassword
     {
         Salt = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SaltBytes));
         byte[] hash = Encoding.UTF8.GetBytes(text + Salt);
-        for (int i = 0; i < Iterations; i++) hash = SHA256.HashData(hash);
+        for (int i = 0; i < Iterations; i++)
+            hash = SHA256.HashData(hash);
         _expected = hash;
     }
 
@@ -32,7 +33,9 @@ public sealed class FaktoryPassword
     internal bool Verify(string passwordHash)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        bool isHash = Convert.FromHexString(passwordHash, hash, out _, out int written) == System.Buffers.OperationStatus.Done && written == hash.Length;
+        bool isHash =
+            Convert.FromHexString(passwordHash, hash, out _, out int written) == System.Buffers.OperationStatus.Done
+            && written == hash.Length;
         return CryptographicOperations.FixedTimeEquals(hash, _expected) && isHash;
     }
 }

@@ -28,8 +28,16 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
 
     public void Dispose() => _cache.Dispose();
 
-    public void Add(FetchedJob job, byte[] worker) => _cache.Set(
-        job.Jid, new Lease(job.Token, worker), new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(job.ReserveMs) + RetentionAfterExpiry });
+    public void Add(FetchedJob job, byte[] worker) =>
+        _cache.Set(
+            job.Jid,
+            new Lease(job.Token, worker),
+            new MemoryCacheEntryOptions
+            {
+                Size = 1,
+                AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(job.ReserveMs) + RetentionAfterExpiry,
+            }
+        );
 
     public void Remove(string jid) => _cache.Remove(jid);
 
@@ -40,23 +48,33 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
     /// <exception cref="FaktoryException">There is no leader.</exception>
     public async ValueTask<LeaseToken?> FindAsync(string jid, byte[] worker)
     {
-        if (_cache.TryGetValue(jid, out Lease? lease) && (worker.Length == 0 || worker.AsSpan().SequenceEqual(lease!.Worker))) return lease!.Token;
+        if (_cache.TryGetValue(jid, out Lease? lease) && (worker.Length == 0 || worker.AsSpan().SequenceEqual(lease!.Worker)))
+            return lease!.Token;
         var query = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
         foreach (ShardId shard in requests.Node.Shards)
         {
             // Listings use the locally applied state, so first wait until that state includes the lease.
-            ReadOutcome read = await requests.ReadAsync(
-                () => requests.Node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true), CancellationToken.None).ConfigureAwait(false);
-            if (!read.Decided) throw new FaktoryException(FaktoryException.NoLeader);
+            ReadOutcome read = await requests
+                .ReadAsync(
+                    () => requests.Node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true),
+                    CancellationToken.None
+                )
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                throw new FaktoryException(FaktoryException.NoLeader);
         }
 
-        for (JobPosition? next = default(JobPosition); next is { } cursor;)
+        for (JobPosition? next = default(JobPosition); next is { } cursor; )
         {
-            JobPage? page = await lists.ReadAsync(query, new JobListCursor(cursor, NewestFirst: false), JobsPerPage, CancellationToken.None).ConfigureAwait(false);
-            if (page is null) throw new FaktoryException(FaktoryException.NoLeader);
+            JobPage? page = await lists
+                .ReadAsync(query, new JobListCursor(cursor, NewestFirst: false), JobsPerPage, CancellationToken.None)
+                .ConfigureAwait(false);
+            if (page is null)
+                throw new FaktoryException(FaktoryException.NoLeader);
             foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
             {
-                if (Find(jid, shard, jobs.Span) is { } found) return found;
+                if (Find(jid, shard, jobs.Span) is { } found)
+                    return found;
             }
 
             next = page.Next;
@@ -80,14 +98,15 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
 
     private static LeaseToken? Find(string jid, ShardId shard, ReadOnlySpan<byte> jobs)
     {
-        for (int start = 0; start < jobs.Length;)
+        for (int start = 0; start < jobs.Length; )
         {
             var reader = new MessagePackReader(jobs[start..]);
             Invariant.That(JobView.TryRead(ref reader, out JobView job), "a job in a listing can be read");
             start += reader.Position;
             var id = new JobId(job.Sequence, shard, job.Slot);
             using System.Text.Json.JsonDocument? fields = PreservedFields.Find(job.Content);
-            if (job.HasLease && PreservedFields.JidOf(fields, id) == jid) return new LeaseToken(id, job.LeaseFence);
+            if (job.HasLease && PreservedFields.JidOf(fields, id) == jid)
+                return new LeaseToken(id, job.LeaseFence);
         }
 
         return null;

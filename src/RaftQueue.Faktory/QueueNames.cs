@@ -16,24 +16,30 @@ internal static class QueueNames
 
     private const int PageRows = 1000;
 
-    private static readonly NamedRows Rows = new(static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into));
+    private static readonly NamedRows Rows = new(
+        static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into)
+    );
 
     public delegate void Visit(scoped in QueueView queue);
 
     public static byte[] Validate(string name)
     {
         byte[] utf8 = Encoding.UTF8.GetBytes(name);
-        return QueueName.IsValid(utf8) ? utf8 : throw new FaktoryException("queue names must consist of 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -");
+        return QueueName.IsValid(utf8)
+            ? utf8
+            : throw new FaktoryException("queue names must consist of 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -");
     }
 
     /// <summary>Visits all queues, using this node's local state.</summary>
     public static async Task ReadAllAsync(Node node, Visit visit)
     {
         string after = "";
-        for (bool hasMore = true; hasMore;)
+        for (bool hasMore = true; hasMore; )
         {
-            ReadOutcome[] reads = await Rows.ReadAsync(node, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows).ConfigureAwait(false);
-            if (Array.Exists(reads, static read => !read.Decided)) throw new FaktoryException("this node has no state yet");
+            ReadOutcome[] reads = await Rows.ReadAsync(node, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
+                .ConfigureAwait(false);
+            if (Array.Exists(reads, static read => !read.Decided))
+                throw new FaktoryException("this node has no state yet");
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = NamedRows.Merge(reads, PageRows);
             foreach (NamedRows.Row row in rows)
             {

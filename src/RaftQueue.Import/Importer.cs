@@ -45,7 +45,9 @@ public sealed class Importer : IAsyncDisposable
     public static Task<Importer> ConnectAsync(string source, RedisAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
-        return CallRedisAsync(address, async () => new Importer(source, address, await ConnectionMultiplexer.ConnectAsync(address.ToOptions()).ConfigureAwait(false)));
+        return CallRedisAsync(address, async () =>
+            new Importer(source, address, await ConnectionMultiplexer.ConnectAsync(address.ToOptions()).ConfigureAwait(false))
+        );
     }
 
     /// <summary>

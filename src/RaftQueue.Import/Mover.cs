@@ -21,11 +21,15 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     public async Task<IReadOnlyDictionary<string, QueueTally>> RunAsync()
     {
-        IEnumerable<RedisCollection> collections = (await source.FindCollectionsAsync().ConfigureAwait(false)).Where(collection => collection.Queue is null || IsWanted(collection.Queue));
+        IEnumerable<RedisCollection> collections = (await source.FindCollectionsAsync().ConfigureAwait(false)).Where(collection =>
+            collection.Queue is null || IsWanted(collection.Queue)
+        );
         var found = new List<(RedisCollection Place, long Length)>();
-        foreach (RedisCollection collection in collections) found.Add((collection, await LengthAsync(collection).ConfigureAwait(false)));
+        foreach (RedisCollection collection in collections)
+            found.Add((collection, await LengthAsync(collection).ConfigureAwait(false)));
         _total = found.Sum(static one => one.Length);
-        foreach ((RedisCollection collection, long length) in found) await MoveAsync(collection, length).ConfigureAwait(false);
+        foreach ((RedisCollection collection, long length) in found)
+            await MoveAsync(collection, length).ConfigureAwait(false);
         return _tallies;
     }
 
@@ -39,15 +43,22 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         long skipped = 0;
         while (length > 0)
         {
-            IReadOnlyList<Entry> entries = await ReadAsync(collection, skipped, Math.Min(length, BatchJobs), counter).ConfigureAwait(false);
-            if (entries.Count == 0) return;
+            IReadOnlyList<Entry> entries = await ReadAsync(collection, skipped, Math.Min(length, BatchJobs), counter)
+                .ConfigureAwait(false);
+            if (entries.Count == 0)
+                return;
             length -= entries.Count;
             var moved = new List<SourceJob>();
-            IEnumerable<SourceJob> jobs = (await source.ReadAsync(collection, entries).ConfigureAwait(false)).Where(job => job.IsJob && IsWanted(job.Queue));
+            IEnumerable<SourceJob> jobs = (await source.ReadAsync(collection, entries).ConfigureAwait(false)).Where(job =>
+                job.IsJob && IsWanted(job.Queue)
+            );
             foreach (IGrouping<string, SourceJob> queue in jobs.GroupBy(static job => job.Queue, StringComparer.Ordinal))
                 await ImportBatchAsync(collection, queue, moved).ConfigureAwait(false);
-            bool isRemoved = options is { Delete: true, DryRun: false } && moved.Count > 0
-                && await RemoveAsync(collection, moved, counter, entries[0].Number - skipped, skipped + entries.Count).ConfigureAwait(false);
+            bool isRemoved =
+                options is { Delete: true, DryRun: false }
+                && moved.Count > 0
+                && await RemoveAsync(collection, moved, counter, entries[0].Number - skipped, skipped + entries.Count)
+                    .ConfigureAwait(false);
             skipped += entries.Count - (isRemoved ? moved.Count : 0);
             options.OnProgress?.Invoke(_seen += entries.Count, _total);
         }
@@ -55,14 +66,16 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private bool IsWanted(string queue) => options.Queues.Count == 0 || options.Queues.Contains(queue, StringComparer.Ordinal);
 
-    private QueueTally TallyOf(string queue) => _tallies.TryGetValue(queue, out QueueTally? tally) ? tally : _tallies[queue] = new QueueTally();
+    private QueueTally TallyOf(string queue) =>
+        _tallies.TryGetValue(queue, out QueueTally? tally) ? tally : _tallies[queue] = new QueueTally();
 
     /// <summary>Enqueues the jobs of one queue, and adds those that the cluster has stored to <paramref name="moved"/>.</summary>
     private async Task ImportBatchAsync(RedisCollection collection, IGrouping<string, SourceJob> queue, List<SourceJob> moved)
     {
         QueueTally tally = TallyOf(queue.Key);
         tally.HasPriorities |= collection.HasPriorities;
-        foreach (SourceJob job in queue.Where(static job => job.SkipReason is not null)) Skip(tally, job, job.SkipReason!);
+        foreach (SourceJob job in queue.Where(static job => job.SkipReason is not null))
+            Skip(tally, job, job.SkipReason!);
         foreach (SourceJob job in queue.Where(static job => job.Schedule is not null))
         {
             if (!options.DryRun && await TryPutScheduleAsync(job).ConfigureAwait(false) is { } reason)
@@ -76,14 +89,17 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         }
 
         SourceJob[] jobs = [.. queue.Where(static job => job.Job is not null)];
-        if (options.DryRun) Array.ForEach(jobs, job => tally[job.Kind]++);
-        else if (jobs.Length > 0) await EnqueueAsync(tally, jobs, moved).ConfigureAwait(false);
+        if (options.DryRun)
+            Array.ForEach(jobs, job => tally[job.Kind]++);
+        else if (jobs.Length > 0)
+            await EnqueueAsync(tally, jobs, moved).ConfigureAwait(false);
     }
 
     private static void Skip(QueueTally tally, SourceJob job, string reason)
     {
         // Some reasons include the size of the job, so the number of distinct reasons must be capped.
-        if (tally.Skipped.Count >= MaxReasons && !tally.Skipped.ContainsKey(reason)) reason = "has another problem";
+        if (tally.Skipped.Count >= MaxReasons && !tally.Skipped.ContainsKey(reason))
+            reason = "has another problem";
         SkippedJobs others = tally.Skipped.TryGetValue(reason, out SkippedJobs known) ? known : new SkippedJobs(0, job.Id);
         tally.Skipped[reason] = others with { Count = others.Count + 1 };
     }
@@ -97,7 +113,8 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         }
         catch (RaftQueueException exception) when (exception.Code == "invalid_request")
         {
-            return $"belongs to a schedule that was rejected: {(exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message)}";
+            return $"belongs to a schedule that was rejected: "
+                + $"{(exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message)}";
         }
     }
 
@@ -107,7 +124,9 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         IReadOnlyList<EnqueuedJob> enqueued;
         try
         {
-            enqueued = await client.EnqueueBatchAsync(source.MapQueueName(jobs[0].Queue), [.. jobs.Select(ToNewJob)]).ConfigureAwait(false);
+            enqueued = await client
+                .EnqueueBatchAsync(source.MapQueueName(jobs[0].Queue), [.. jobs.Select(ToNewJob)])
+                .ConfigureAwait(false);
         }
         catch (RaftQueueException exception) when (exception.Code is "invalid_request" or "payload_too_large")
         {
@@ -124,8 +143,10 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
                 continue;
             }
 
-            if (enqueued[i].Duplicate) tally.AlreadyImported++;
-            else tally[jobs[i].Kind]++;
+            if (enqueued[i].Duplicate)
+                tally.AlreadyImported++;
+            else
+                tally[jobs[i].Kind]++;
             moved.Add(jobs[i]);
         }
     }
@@ -133,7 +154,12 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     /// <summary>
     /// Enqueues the valid jobs of a rejected batch. If the response does not identify the invalid jobs, the batch is bisected.
     /// </summary>
-    private async Task EnqueueValidJobsAsync(QueueTally tally, SourceJob[] jobs, List<SourceJob> moved, RaftQueueException exception)
+    private async Task EnqueueValidJobsAsync(
+        QueueTally tally,
+        SourceJob[] jobs,
+        List<SourceJob> moved,
+        RaftQueueException exception
+    )
     {
         Dictionary<int, string> rejected = ErrorsByIndex(exception);
         bool isQueueError = exception.Code == "invalid_request" && exception.Errors.Count == 0;
@@ -146,11 +172,13 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         for (int i = 0; i < jobs.Length; i++)
         {
-            if (rejected.Count == 0 || rejected.ContainsKey(i)) Skip(tally, jobs[i], "was rejected: " + rejected.GetValueOrDefault(i, exception.Message));
+            if (rejected.Count == 0 || rejected.ContainsKey(i))
+                Skip(tally, jobs[i], "was rejected: " + rejected.GetValueOrDefault(i, exception.Message));
         }
 
         SourceJob[] others = rejected.Count == 0 ? [] : [.. jobs.Where((_, i) => !rejected.ContainsKey(i))];
-        if (others.Length > 0) await EnqueueAsync(tally, others, moved).ConfigureAwait(false);
+        if (others.Length > 0)
+            await EnqueueAsync(tally, others, moved).ConfigureAwait(false);
     }
 
     private NewJob ToNewJob(SourceJob job) => job.Job! with { Source = "import from " + sourceName, KeepDead = KeepDead };
@@ -161,14 +189,18 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         var rejected = new Dictionary<int, string>();
         foreach (RequestError error in exception.Errors)
         {
-            if (error.Pointer.Split('/') is ["", "jobs", var index, ..] && int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out int i))
+            if (
+                error.Pointer.Split('/') is ["", "jobs", var index, ..]
+                && int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out int i)
+            )
                 rejected.TryAdd(i, error.Detail);
         }
 
         return rejected;
     }
 
-    private Task<long> LengthAsync(RedisCollection collection) => collection.Next == ReadEnd.Lowest ? redis.SortedSetLengthAsync(collection.Key) : redis.ListLengthAsync(collection.Key);
+    private Task<long> LengthAsync(RedisCollection collection) =>
+        collection.Next == ReadEnd.Lowest ? redis.SortedSetLengthAsync(collection.Key) : redis.ListLengthAsync(collection.Key);
 
     /// <summary>Reads the next entries, after those that remain in Redis.</summary>
     private async Task<IReadOnlyList<Entry>> ReadAsync(RedisCollection collection, long skipped, long count, string? counter)
@@ -176,7 +208,9 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         long last = skipped + count - 1;
         if (collection.Next == ReadEnd.Lowest)
         {
-            SortedSetEntry[] scored = await redis.SortedSetRangeByRankWithScoresAsync(collection.Key, skipped, last).ConfigureAwait(false);
+            SortedSetEntry[] scored = await redis
+                .SortedSetRangeByRankWithScoresAsync(collection.Key, skipped, last)
+                .ConfigureAwait(false);
             return [.. scored.Select(static entry => new Entry(entry.Element, entry.Score))];
         }
 
@@ -186,7 +220,13 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
             return [.. backwards.Reverse().Select(static value => new Entry(value))];
         }
 
-        if (counter is null) return [.. (await redis.ListRangeAsync(collection.Key, skipped, last).ConfigureAwait(false)).Select(static value => new Entry(value))];
+        if (counter is null)
+            return
+            [
+                .. (await redis.ListRangeAsync(collection.Key, skipped, last).ConfigureAwait(false)).Select(
+                    static value => new Entry(value)
+                ),
+            ];
 
         // Read the counter and the entries in one transaction, so that the sequence numbers match the entries.
         ITransaction transaction = redis.CreateTransaction();
@@ -205,7 +245,10 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     private async Task<string> CounterAsync(RedisCollection collection)
     {
         string key = "raftqueue:import:" + collection.Key;
-        if (!options.DryRun) await redis.StringSetAsync(key, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1000, SourceJob.Window, When.NotExists).ConfigureAwait(false);
+        if (!options.DryRun)
+            await redis
+                .StringSetAsync(key, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1000, SourceJob.Window, When.NotExists)
+                .ConfigureAwait(false);
         return key;
     }
 
@@ -217,7 +260,13 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     /// The counter's value when the jobs were numbered. If a concurrent import has changed it, this returns false.
     /// </param>
     /// <param name="consumed">How many sequence numbers have been used.</param>
-    private async Task<bool> RemoveAsync(RedisCollection collection, List<SourceJob> moved, string? counter, long count, long consumed)
+    private async Task<bool> RemoveAsync(
+        RedisCollection collection,
+        List<SourceJob> moved,
+        string? counter,
+        long count,
+        long consumed
+    )
     {
         ITransaction transaction = redis.CreateTransaction();
         if (counter is not null)
@@ -228,9 +277,12 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         foreach (SourceJob job in moved)
         {
-            if (collection.Next == ReadEnd.Lowest) _ = transaction.SortedSetRemoveAsync(collection.Key, job.Entry.Value);
-            else _ = transaction.ListRemoveAsync(collection.Key, job.Entry.Value, collection.Next == ReadEnd.Left ? 1 : -1);
-            if (job.Keys.Count > 0) _ = transaction.KeyDeleteAsync([.. job.Keys.Select(static key => (RedisKey)key)]);
+            if (collection.Next == ReadEnd.Lowest)
+                _ = transaction.SortedSetRemoveAsync(collection.Key, job.Entry.Value);
+            else
+                _ = transaction.ListRemoveAsync(collection.Key, job.Entry.Value, collection.Next == ReadEnd.Left ? 1 : -1);
+            if (job.Keys.Count > 0)
+                _ = transaction.KeyDeleteAsync([.. job.Keys.Select(static key => (RedisKey)key)]);
             source.Remove(transaction, collection, job);
         }
 

@@ -26,10 +26,17 @@ public sealed class RedisAddress
     /// </summary>
     public static RedisAddress? Parse(string text)
     {
-        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("redis" or "rediss") || uri.Host.Length == 0) return null;
+        if (
+            !Uri.TryCreate(text, UriKind.Absolute, out Uri? uri)
+            || uri.Scheme is not ("redis" or "rediss")
+            || uri.Host.Length == 0
+        )
+            return null;
         string path = uri.AbsolutePath.Trim('/');
         int database = 0;
-        return path.Length == 0 || int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database) ? new RedisAddress(uri, database) : null;
+        return path.Length == 0 || int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database)
+            ? new RedisAddress(uri, database)
+            : null;
     }
 
     /// <summary>Returns the address without the user name and password.</summary>
@@ -51,7 +58,11 @@ public sealed class RedisAddress
             AsyncTimeout = (int)CommandTimeout.TotalMilliseconds,
             SyncTimeout = (int)CommandTimeout.TotalMilliseconds,
         };
-        options.EndPoints.Add(IPAddress.TryParse(_uri.IdnHost, out IPAddress? address) ? new IPEndPoint(address, Port) : new DnsEndPoint(_uri.IdnHost, Port));
+        options.EndPoints.Add(
+            IPAddress.TryParse(_uri.IdnHost, out IPAddress? address)
+                ? new IPEndPoint(address, Port)
+                : new DnsEndPoint(_uri.IdnHost, Port)
+        );
         return options;
     }
 }

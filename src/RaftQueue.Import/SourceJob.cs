@@ -36,6 +36,10 @@ internal sealed record SourceJob(Entry Entry, string Queue, string Id)
     {
         string key = string.Join(':', parts);
         bool isPlain = key.Length <= MaxKeyBytes && key.All(static letter => letter is > ' ' and <= '~');
-        return new UniqueOptions(isPlain ? key : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)))) { Until = UniqueUntil.Window, Window = Window };
+        return new UniqueOptions(isPlain ? key : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key))))
+        {
+            Until = UniqueUntil.Window,
+            Window = Window,
+        };
     }
 }

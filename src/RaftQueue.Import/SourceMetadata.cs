@@ -21,15 +21,30 @@ internal static class SourceMetadata
     /// Builds the header from a JSON object, excluding the members in <paramref name="excluded"/>, which are stored elsewhere.
     /// </summary>
     public static Dictionary<string, string> Header(string source, JsonElement job, params string[] excluded) =>
-        Header(source, job.EnumerateObject().Where(member => !excluded.Contains(member.Name, StringComparer.Ordinal)).Select(static member => (member.Name, member.Value)));
+        Header(
+            source,
+            job.EnumerateObject()
+                .Where(member => !excluded.Contains(member.Name, StringComparer.Ordinal))
+                .Select(static member => (member.Name, member.Value))
+        );
 
     /// <summary>
     /// Builds the header from a job id and a Redis hash, excluding the fields in <paramref name="excluded"/>, which are stored
     /// elsewhere.
     /// </summary>
-    public static Dictionary<string, string> Header(string source, string id, Dictionary<string, RedisValue> job, params string[] excluded) =>
-        Header(source, job.Where(field => !field.Value.IsNullOrEmpty && !excluded.Contains(field.Key, StringComparer.Ordinal)).Select(static field => (field.Key, field.Value.ToString()))
-            .Prepend(("id", id)).Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2))));
+    public static Dictionary<string, string> Header(
+        string source,
+        string id,
+        Dictionary<string, RedisValue> job,
+        params string[] excluded
+    ) =>
+        Header(
+            source,
+            job.Where(field => !field.Value.IsNullOrEmpty && !excluded.Contains(field.Key, StringComparer.Ordinal))
+                .Select(static field => (field.Key, field.Value.ToString()))
+                .Prepend(("id", id))
+                .Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2)))
+        );
 
     private static Dictionary<string, string> Header(string source, IEnumerable<(string Name, JsonElement Value)> members)
     {
@@ -41,7 +56,8 @@ internal static class SourceMetadata
             foreach ((string name, JsonElement value) in members)
             {
                 int more = Encoding.UTF8.GetByteCount(value.GetRawText()) + name.Length;
-                if (length + more > MaxBytes) continue;
+                if (length + more > MaxBytes)
+                    continue;
                 length += more;
                 json.WritePropertyName(name);
                 value.WriteTo(json);

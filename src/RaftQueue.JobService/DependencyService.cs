@@ -23,7 +23,8 @@ public sealed class DependencyService(Node node)
         CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(HoldAsync)).ConfigureAwait(false);
         foreach ((JobId[] held, CommandOutcome outcome) in shards.Zip(outcomes))
         {
-            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok }) return outcome;
+            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
+                return outcome;
             missing.UnionWith(Positions(outcome).Select(position => held[position]));
         }
 
@@ -31,25 +32,27 @@ public sealed class DependencyService(Node node)
     }
 
     /// <summary>Reads one page of a job's dependencies, as <see cref="JobStore.TryWriteDependencies"/> writes it.</summary>
-    public ValueTask<ReadOutcome> ReadAsync(JobId job, int first, int maxRows, ReadConsistency consistency) => node.ReadAsync(
-        job.Shard,
-        consistency,
-        (job, first, maxRows),
-        static (store, page, into) => store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into)));
+    public ValueTask<ReadOutcome> ReadAsync(JobId job, int first, int maxRows, ReadConsistency consistency) =>
+        node.ReadAsync(job.Shard, consistency, (job, first, maxRows), static (store, page, into) =>
+            store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into))
+        );
 
     private async Task<CommandOutcome> HoldAsync(JobId[] jobs)
     {
         using var body = new PooledBuffer();
         HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs);
-        return await node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray()).ConfigureAwait(false);
+        return await node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray())
+            .ConfigureAwait(false);
     }
 
     private static int[] Positions(CommandOutcome outcome)
     {
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+        bool isRead =
+            CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
             & result.Body.TryReadArrayHeader(out int count);
         int[] positions = new int[count];
-        for (int i = 0; i < count; i++) isRead &= result.Body.TryReadInt32(out positions[i]);
+        for (int i = 0; i < count; i++)
+            isRead &= result.Body.TryReadInt32(out positions[i]);
         Invariant.That(isRead, "the result of a hold can be read");
         return positions;
     }

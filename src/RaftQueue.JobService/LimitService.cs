@@ -20,11 +20,21 @@ public sealed class LimitService(Node node)
         using var body = new PooledBuffer();
         PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
         byte[] command = body.WrittenSpan.ToArray();
-        return new(await Task.WhenAll(node.Shards.Select(shard => node.SubmitAsync(shard, CommandType.PutLimit, command).AsTask())).ConfigureAwait(false));
+        return new(
+            await Task.WhenAll(node.Shards.Select(shard => node.SubmitAsync(shard, CommandType.PutLimit, command).AsTask()))
+                .ConfigureAwait(false)
+        );
     }
 
-    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(
-        shard, consistency, name, static (store, wanted, into) => store.TryWriteLimit(wanted, new MessagePackWriter(into))).AsTask()));
+    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) =>
+        Task.WhenAll(
+            node.Shards.Select(shard =>
+                node.ReadAsync(shard, consistency, name, static (store, wanted, into) =>
+                        store.TryWriteLimit(wanted, new MessagePackWriter(into))
+                    )
+                    .AsTask()
+            )
+        );
 
     /// <summary>
     /// Turns the <see cref="LimitView"/>s of all shards into one read with one view per name, in ordinal order.
@@ -33,14 +43,21 @@ public sealed class LimitService(Node node)
         [reads[0] with { Result = Sum(reads.Select(read => read.Result)) }];
 
     /// <summary>Returns the <see cref="LimitView"/> of a limit that every shard has just set.</summary>
-    public static byte[] ViewAfterPut(ShardOutcomes outcomes) => Sum(outcomes.Decided.Select(static outcome =>
-    {
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-            && result.Body.TryReadArrayHeader(out _)
-            && result.Body.TryReadBool(out _);
-        Invariant.That(isRead & result.Body.TryReadRaw(out ReadOnlySpan<byte> view), "the result of setting a limit can be read");
-        return new ReadOnlyMemory<byte>(view.ToArray());
-    }));
+    public static byte[] ViewAfterPut(ShardOutcomes outcomes) =>
+        Sum(
+            outcomes.Decided.Select(static outcome =>
+            {
+                bool isRead =
+                    CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+                    && result.Body.TryReadArrayHeader(out _)
+                    && result.Body.TryReadBool(out _);
+                Invariant.That(
+                    isRead & result.Body.TryReadRaw(out ReadOnlySpan<byte> view),
+                    "the result of setting a limit can be read"
+                );
+                return new ReadOnlyMemory<byte>(view.ToArray());
+            })
+        );
 
     /// <summary>
     /// Adds up the leased jobs of views with the same name. The setting is that of the first shard that has one.
@@ -50,7 +67,7 @@ public sealed class LimitService(Node node)
         var limits = new SortedDictionary<string, (Limit Limit, long Running)>(StringComparer.Ordinal);
         foreach (ReadOnlyMemory<byte> views in viewsOfShards)
         {
-            for (var reader = new MessagePackReader(views.Span); !reader.IsAtEnd;)
+            for (var reader = new MessagePackReader(views.Span); !reader.IsAtEnd; )
             {
                 Invariant.That(LimitView.TryRead(ref reader, out LimitView view), "a limit can be read");
                 string name = Encoding.UTF8.GetString(view.Name);

@@ -17,8 +17,10 @@ public sealed record OperationName(IReadOnlyList<OperationId> Parts)
         var ids = new OperationId[parts.Length];
         for (int i = 0; i < parts.Length; i++)
         {
-            if (!OperationId.TryParse(Encoding.UTF8.GetBytes(parts[i]), out ids[i]) || ids[i].Shard.Value >= shards) return null;
-            if (i > 0 && ids[i].Shard.Value <= ids[i - 1].Shard.Value) return null;
+            if (!OperationId.TryParse(Encoding.UTF8.GetBytes(parts[i]), out ids[i]) || ids[i].Shard.Value >= shards)
+                return null;
+            if (i > 0 && ids[i].Shard.Value <= ids[i - 1].Shard.Value)
+                return null;
         }
 
         return new OperationName(ids);

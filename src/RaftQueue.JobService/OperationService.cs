@@ -16,28 +16,48 @@ public sealed class OperationService(Node node)
     /// shards started it, repeating the call with the same key starts the rest. The command buffer may be reused as soon as this
     /// method returns its task.
     /// </summary>
-    public async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, ReadOnlyMemory<byte> command) => new(await Task.WhenAll(
-        node.ShardsOf(queue).Select(shard => node.SubmitAsync(shard, type, command.Span).AsTask())).ConfigureAwait(false));
+    public async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, ReadOnlyMemory<byte> command) =>
+        new(
+            await Task.WhenAll(node.ShardsOf(queue).Select(shard => node.SubmitAsync(shard, type, command.Span).AsTask()))
+                .ConfigureAwait(false)
+        );
 
     /// <summary>Returns the id of an operation that all shards have started.</summary>
-    public static OperationName NameOf(ShardOutcomes started) => new([.. started.Decided.Select(static outcome =>
-    {
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
-        Invariant.That(OperationRow.TryRead(ref result.Body, out OperationRow row) && isRead, "an accepted operation's id can be read");
-        return new OperationId(row.Number, outcome.Shard, row.Slot);
-    })]);
+    public static OperationName NameOf(ShardOutcomes started) =>
+        new([
+            .. started.Decided.Select(static outcome =>
+            {
+                bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
+                Invariant.That(
+                    OperationRow.TryRead(ref result.Body, out OperationRow row) && isRead,
+                    "an accepted operation's id can be read"
+                );
+                return new OperationId(row.Number, outcome.Shard, row.Slot);
+            }),
+        ]);
 
-    public Task<ReadOutcome[]> ReadAsync(OperationName name, ReadConsistency consistency) => Task.WhenAll(name.Parts.Select(part => node.ReadAsync(
-        part.Shard, consistency, part, static (store, id, into) => store.TryWriteOperation(id, new MessagePackWriter(into))).AsTask()));
+    public Task<ReadOutcome[]> ReadAsync(OperationName name, ReadConsistency consistency) =>
+        Task.WhenAll(
+            name.Parts.Select(part =>
+                node.ReadAsync(part.Shard, consistency, part, static (store, id, into) =>
+                        store.TryWriteOperation(id, new MessagePackWriter(into))
+                    )
+                    .AsTask()
+            )
+        );
 
     /// <summary>Combines the progress of an operation's parts. Returns null if the operation does not exist.</summary>
-    public static OperationView? Sum(IEnumerable<ReadOutcome> parts) => Sum([.. parts.Select(static read =>
-    {
-        if (!read.Found) return (OperationView?)null;
-        var body = new MessagePackReader(read.Result.Span);
-        Invariant.That(OperationView.TryRead(ref body, out OperationView view), "an operation in the state can be read");
-        return view;
-    })]);
+    public static OperationView? Sum(IEnumerable<ReadOutcome> parts) =>
+        Sum([
+            .. parts.Select(static read =>
+            {
+                if (!read.Found)
+                    return (OperationView?)null;
+                var body = new MessagePackReader(read.Result.Span);
+                Invariant.That(OperationView.TryRead(ref body, out OperationView view), "an operation in the state can be read");
+                return view;
+            }),
+        ]);
 
     /// <summary>
     /// A part that finished long ago may have expired while others are still running. The operation is visible as long as any
@@ -47,7 +67,13 @@ public sealed class OperationService(Node node)
     {
         List<OperationView> known = [.. parts.OfType<OperationView>()];
         bool done = known.TrueForAll(part => part.Done);
-        if (done && known.Count < parts.Count) return null;
-        return new OperationView(done, known.Sum(part => part.Matched), known.Sum(part => part.Changed), known.Sum(part => part.Skipped));
+        if (done && known.Count < parts.Count)
+            return null;
+        return new OperationView(
+            done,
+            known.Sum(part => part.Matched),
+            known.Sum(part => part.Changed),
+            known.Sum(part => part.Skipped)
+        );
     }
 }

@@ -46,7 +46,12 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
     /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
     public async Task<IReadOnlyList<TokenResult>> FinishAsync(Func<TokenBatch> makeBatch, CancellationToken aborted)
     {
-        return await RetryAsync(SendAsync, static tokens => !tokens.Any(static token => token.State is TokenState.NotApplied or TokenState.Unknown), aborted).ConfigureAwait(false);
+        return await RetryAsync(
+                SendAsync,
+                static tokens => !tokens.Any(static token => token.State is TokenState.NotApplied or TokenState.Unknown),
+                aborted
+            )
+            .ConfigureAwait(false);
 
         async ValueTask<IReadOnlyList<TokenResult>> SendAsync()
         {
@@ -56,7 +61,8 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
     }
 
     /// <summary>Retries a read until it has a definite result.</summary>
-    public Task<ReadOutcome> ReadAsync(Func<ValueTask<ReadOutcome>> read, CancellationToken aborted) => RetryAsync(read, static outcome => outcome.Decided, aborted);
+    public Task<ReadOutcome> ReadAsync(Func<ValueTask<ReadOutcome>> read, CancellationToken aborted) =>
+        RetryAsync(read, static outcome => outcome.Decided, aborted);
 
     /// <summary>
     /// Waits for jobs. An outage does not prolong the wait; it simply yields no jobs. The outcome is a grant, an empty result or
@@ -73,20 +79,31 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
         {
             long remainingMs = Math.Max(0, (until - clock.MonotonicMicroseconds) / 1000);
             LeaseOutcome outcome = await leases.LeaseAsync(createRequest(remainingMs), aborted).ConfigureAwait(false);
-            if (!IsTransientFailure(outcome.Leased) || clock.MonotonicMicroseconds >= Math.Max(until, earliest) || stopping.IsCancellationRequested) return outcome;
+            if (
+                !IsTransientFailure(outcome.Leased)
+                || clock.MonotonicMicroseconds >= Math.Max(until, earliest)
+                || stopping.IsCancellationRequested
+            )
+                return outcome;
             await Task.Delay(RetryDelayMs, aborted).ConfigureAwait(false);
         }
     }
 
     /// <summary>Returns whether the same command may succeed later.</summary>
-    public static bool IsTransientFailure(in CommandOutcome outcome) => outcome.Kind == OutcomeKind.Applied
-        ? outcome.Code is ResultCode.DuplicateRequest or ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull
-        : outcome.Reason != NotAppliedReason.TooLarge;
+    public static bool IsTransientFailure(in CommandOutcome outcome) =>
+        outcome.Kind == OutcomeKind.Applied
+            ? outcome.Code
+                is ResultCode.DuplicateRequest
+                    or ResultCode.StateFull
+                    or ResultCode.IdempotencyFull
+                    or ResultCode.OperationsFull
+            : outcome.Reason != NotAppliedReason.TooLarge;
 
     protected ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);
 
     private static bool IsDecided(CommandOutcome outcome) =>
-        (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest) || outcome.Reason == NotAppliedReason.TooLarge;
+        (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest)
+        || outcome.Reason == NotAppliedReason.TooLarge;
 
     /// <summary>Retries until the outcome is definite or the timeout elapses, and returns the last outcome.</summary>
     private async Task<T> RetryAsync<T>(Func<ValueTask<T>> send, Predicate<T> isDecided, CancellationToken aborted)
@@ -95,7 +112,8 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
         while (true)
         {
             T outcome = await send().ConfigureAwait(false);
-            if (isDecided(outcome) || clock.MonotonicMicroseconds >= until || stopping.IsCancellationRequested) return outcome;
+            if (isDecided(outcome) || clock.MonotonicMicroseconds >= until || stopping.IsCancellationRequested)
+                return outcome;
             await Task.Delay(RetryDelayMs, aborted).ConfigureAwait(false);
         }
     }

@@ -26,9 +26,11 @@ public sealed class ScheduleService(Node node)
         ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
         ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
         int unread = Array.FindIndex(previous, static read => !read.Decided);
-        if (unread >= 0) return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
+        if (unread >= 0)
+            return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
         CommandOutcome[] deleted = await DeleteAsync(name, others).ConfigureAwait(false);
-        if (Array.Exists(deleted, static outcome => outcome.Kind != OutcomeKind.Applied)) return new ShardOutcomes(deleted);
+        if (Array.Exists(deleted, static outcome => outcome.Kind != OutcomeKind.Applied))
+            return new ShardOutcomes(deleted);
         CommandOutcome put = await node.SubmitAsync(home, CommandType.PutSchedule, command).ConfigureAwait(false);
         if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } || !Array.Exists(previous, IsPaused))
             return new ShardOutcomes([put, .. deleted]);
@@ -46,7 +48,8 @@ public sealed class ScheduleService(Node node)
         foreach (ShardId shard in node.Shards)
         {
             outcome = await node.SubmitAsync(shard, type, command).ConfigureAwait(false);
-            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound }) break;
+            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound })
+                break;
         }
 
         return outcome;
@@ -60,8 +63,15 @@ public sealed class ScheduleService(Node node)
         return read.Found && ScheduleView.TryRead(ref reader, out ScheduleView view) && view.Paused;
     }
 
-    private Task<ReadOutcome[]> ReadAsync(byte[] name, IEnumerable<ShardId> shards, ReadConsistency consistency) => Task.WhenAll(shards.Select(shard => node.ReadAsync(
-        shard, consistency, name, static (store, wanted, into) => store.TryWriteSchedule(wanted, new MessagePackWriter(into))).AsTask()));
+    private Task<ReadOutcome[]> ReadAsync(byte[] name, IEnumerable<ShardId> shards, ReadConsistency consistency) =>
+        Task.WhenAll(
+            shards.Select(shard =>
+                node.ReadAsync(shard, consistency, name, static (store, wanted, into) =>
+                        store.TryWriteSchedule(wanted, new MessagePackWriter(into))
+                    )
+                    .AsTask()
+            )
+        );
 
     private Task<CommandOutcome[]> DeleteAsync(byte[] name, IEnumerable<ShardId> shards)
     {

@@ -16,12 +16,13 @@ public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
 
     public CommandOutcome[] Decided { get; } = [.. all.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
 
-    private static int Severity(CommandOutcome outcome) => outcome switch
-    {
-        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => 4,
-        { Kind: OutcomeKind.NotApplied } => 3,
-        { Code: ResultCode.ScheduleNotFound or ResultCode.LimitNotFound } => 0,
-        { Code: ResultCode.Ok } => 1,
-        _ => 2,
-    };
+    private static int Severity(CommandOutcome outcome) =>
+        outcome switch
+        {
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => 4,
+            { Kind: OutcomeKind.NotApplied } => 3,
+            { Code: ResultCode.ScheduleNotFound or ResultCode.LimitNotFound } => 0,
+            { Code: ResultCode.Ok } => 1,
+            _ => 2,
+        };
 }

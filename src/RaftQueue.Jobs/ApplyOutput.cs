@@ -98,10 +98,12 @@ public sealed class ApplyOutput : IDisposable
     internal ulong Generation { get; private set; } = 1;
 
     /// <summary>Returns an encoded result that is valid until <see cref="Clear"/>.</summary>
-    public ReadOnlySpan<byte> Encoded(in CommandResult result) => result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length);
+    public ReadOnlySpan<byte> Encoded(in CommandResult result) =>
+        result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length);
 
     /// <summary>Returns an encoded result that remains valid indefinitely. It must not be modified.</summary>
-    public byte[] Take(in CommandResult result) => result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length).ToArray();
+    public byte[] Take(in CommandResult result) =>
+        result.OwnArray ?? Buffer.WrittenSpan.Slice(result.Offset, result.Length).ToArray();
 
     /// <summary>
     /// Moves a large result into its own array, which is passed to the requester without another copy. The result consists of the

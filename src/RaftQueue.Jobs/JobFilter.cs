@@ -37,14 +37,20 @@ public ref struct JobFilter
     public ReadOnlySpan<byte> Group;
 
     /// <summary>Whether the filter matches every job.</summary>
-    public readonly bool IsEmpty => Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
+    public readonly bool IsEmpty =>
+        Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
 
     /// <summary>Whether matching requires more than the job's fixed-size record.</summary>
-    internal readonly bool NeedsContent => !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
+    internal readonly bool NeedsContent =>
+        !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(!Group.IsEmpty ? FieldCount + 2 : Retrying is null ? FieldCount : FieldCount + 1);
+        writer.WriteArrayHeader(
+            !Group.IsEmpty ? FieldCount + 2
+            : Retrying is null ? FieldCount
+            : FieldCount + 1
+        );
         writer.WriteStringOrNil(Queue);
         writer.WriteInt64(States);
         writer.WriteStringOrNil(Type);
@@ -53,9 +59,12 @@ public ref struct JobFilter
         writer.WriteStringOrNil(Worker);
         writer.WriteInt64OrNil(CreatedAfterMs);
         writer.WriteInt64OrNil(CreatedBeforeMs);
-        if (Retrying is { } retrying) writer.WriteBool(retrying);
-        else if (!Group.IsEmpty) writer.WriteNil();
-        if (!Group.IsEmpty) writer.WriteString(Group);
+        if (Retrying is { } retrying)
+            writer.WriteBool(retrying);
+        else if (!Group.IsEmpty)
+            writer.WriteNil();
+        if (!Group.IsEmpty)
+            writer.WriteString(Group);
     }
 
     /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
@@ -99,10 +108,12 @@ public ref struct JobFilter
     private readonly bool HasAll(ReadOnlySpan<byte> tags)
     {
         var wanted = new MessagePackReader(Tags);
-        if (!wanted.TryReadArrayHeader(out int count)) return false;
+        if (!wanted.TryReadArrayHeader(out int count))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!wanted.TryReadString(out ReadOnlySpan<byte> tag) || !Has(tags, tag)) return false;
+            if (!wanted.TryReadString(out ReadOnlySpan<byte> tag) || !Has(tags, tag))
+                return false;
         }
 
         return true;
@@ -111,10 +122,12 @@ public ref struct JobFilter
     private static bool Has(ReadOnlySpan<byte> tags, ReadOnlySpan<byte> wanted)
     {
         var reader = new MessagePackReader(tags);
-        if (tags.IsEmpty || !reader.TryReadArrayHeader(out int count)) return false;
+        if (tags.IsEmpty || !reader.TryReadArrayHeader(out int count))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (reader.TryReadString(out ReadOnlySpan<byte> tag) && tag.SequenceEqual(wanted)) return true;
+            if (reader.TryReadString(out ReadOnlySpan<byte> tag) && tag.SequenceEqual(wanted))
+                return true;
         }
 
         return false;

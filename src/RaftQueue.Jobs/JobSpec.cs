@@ -52,7 +52,15 @@ public ref struct JobSpec
     /// <summary>Not encoded: set by <see cref="JobDefaults"/> before it fills in the queue's defaults.</summary>
     internal ProducerSettings ProducerSettings;
 
-    private readonly int WrittenFields => FieldCount + (IsDead ? 4 : !Limits.IsEmpty ? 3 : !DependsOn.IsEmpty ? 2 : !Group.IsEmpty ? 1 : 0);
+    private readonly int WrittenFields =>
+        FieldCount
+        + (
+            IsDead ? 4
+            : !Limits.IsEmpty ? 3
+            : !DependsOn.IsEmpty ? 2
+            : !Group.IsEmpty ? 1
+            : 0
+        );
 
     public readonly void Write(in MessagePackWriter writer)
     {
@@ -71,10 +79,14 @@ public ref struct JobSpec
         writer.WriteInt64OrNil(KeepMs);
         writer.WriteInt64OrNil(KeepDeadMs);
         writer.WriteInt64OrNil(TimeoutMs);
-        if (fields > FieldCount) writer.WriteStringOrNil(Group);
-        if (fields > FieldCount + 1) writer.WriteRawOrNil(DependsOn);
-        if (fields > FieldCount + 2) writer.WriteRawOrNil(Limits);
-        if (fields > FieldCount + 3) writer.WriteStringOrNil(Error);
+        if (fields > FieldCount)
+            writer.WriteStringOrNil(Group);
+        if (fields > FieldCount + 1)
+            writer.WriteRawOrNil(DependsOn);
+        if (fields > FieldCount + 2)
+            writer.WriteRawOrNil(Limits);
+        if (fields > FieldCount + 3)
+            writer.WriteStringOrNil(Error);
     }
 
     /// <summary>
@@ -83,13 +95,17 @@ public ref struct JobSpec
     public static bool TryRead(scoped ref MessagePackReader reader, out JobSpec spec)
     {
         JobSpec read = default;
-        bool isValid = reader.TryReadArrayHeader(out int count)
+        bool isValid =
+            reader.TryReadArrayHeader(out int count)
             && count is >= FieldCount and <= FieldCount + 4
             && read.TryReadFields(ref reader)
             && (count == FieldCount || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.Group))
             && (count < FieldCount + 2 || DependencyList.TryRead(ref reader, out read.DependsOn))
             && (count < FieldCount + 3 || LimitNames.TryRead(ref reader, out read.Limits))
-            && (count < FieldCount + 4 || (read.DependsOn.IsEmpty && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error)));
+            && (
+                count < FieldCount + 4
+                || (read.DependsOn.IsEmpty && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
+            );
         read.IsDead = count == FieldCount + 4;
         spec = read;
         return isValid;
@@ -97,7 +113,8 @@ public ref struct JobSpec
 
     private bool TryReadFields(scoped ref MessagePackReader reader)
     {
-        if (!reader.TryReadPayloadOrNil(out PayloadKind? kind, out Payload) || kind is null) return false;
+        if (!reader.TryReadPayloadOrNil(out PayloadKind? kind, out Payload) || kind is null)
+            return false;
         PayloadKind = kind.Value;
         return reader.TryReadStringOrNil(JobLimits.MaxContentTypeBytes, out ContentType)
             && reader.TryReadContentOrNil(out Content)
@@ -131,10 +148,13 @@ public ref struct JobSpec
     }
 
     private bool TryReadUnique(scoped ref MessagePackReader reader) =>
-        reader.TryReadNil() || (reader.TryReadArray(4)
+        reader.TryReadNil()
+        || (
+            reader.TryReadArray(4)
             && reader.TryReadStringOrNil(JobLimits.MaxKeyBytes, out UniqueKey)
             && !UniqueKey.IsEmpty
             && reader.TryReadEnum(out UniqueUntil)
             && reader.TryReadDuration(out UniqueWindowMs)
-            && reader.TryReadEnum(out OnConflict));
+            && reader.TryReadEnum(out OnConflict)
+        );
 }

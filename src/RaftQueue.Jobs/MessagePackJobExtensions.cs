@@ -11,26 +11,34 @@ internal static class MessagePackJobExtensions
 {
     public static void WriteStringOrNil(this in MessagePackWriter writer, ReadOnlySpan<byte> utf8)
     {
-        if (utf8.IsEmpty) writer.WriteNil();
-        else writer.WriteString(utf8);
+        if (utf8.IsEmpty)
+            writer.WriteNil();
+        else
+            writer.WriteString(utf8);
     }
 
     public static void WriteBinaryOrNil(this in MessagePackWriter writer, ReadOnlySpan<byte> bytes)
     {
-        if (bytes.IsEmpty) writer.WriteNil();
-        else writer.WriteBinary(bytes);
+        if (bytes.IsEmpty)
+            writer.WriteNil();
+        else
+            writer.WriteBinary(bytes);
     }
 
     public static void WriteInt64OrNil(this in MessagePackWriter writer, long? value)
     {
-        if (value is { } given) writer.WriteInt64(given);
-        else writer.WriteNil();
+        if (value is { } given)
+            writer.WriteInt64(given);
+        else
+            writer.WriteNil();
     }
 
     public static void WriteRawOrNil(this in MessagePackWriter writer, ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty) writer.WriteNil();
-        else writer.WriteRaw(encoded);
+        if (encoded.IsEmpty)
+            writer.WriteNil();
+        else
+            writer.WriteRaw(encoded);
     }
 
     /// <summary>
@@ -39,8 +47,10 @@ internal static class MessagePackJobExtensions
     public static void WritePayloadOrNil(this in MessagePackWriter writer, PayloadKind? kind, ReadOnlySpan<byte> payload)
     {
         writer.WriteInt64OrNil((long?)kind);
-        if (kind is null or PayloadKind.None) writer.WriteNil();
-        else writer.WriteBinary(payload);
+        if (kind is null or PayloadKind.None)
+            writer.WriteNil();
+        else
+            writer.WriteBinary(payload);
     }
 
     /// <summary>Writes <c>[ backoff, baseMs, maxMs, jitterPpm ]</c>, or nil.</summary>
@@ -68,7 +78,8 @@ internal static class MessagePackJobExtensions
         where T : struct, Enum
     {
         value = default;
-        if (!reader.TryReadInt32(out int number) || number is < 0 or > byte.MaxValue) return false;
+        if (!reader.TryReadInt32(out int number) || number is < 0 or > byte.MaxValue)
+            return false;
         value = Unsafe.BitCast<byte, T>((byte)number);
         return Enum.IsDefined(value);
     }
@@ -76,8 +87,10 @@ internal static class MessagePackJobExtensions
     public static bool TryReadInt32OrNil(this scoped ref MessagePackReader reader, int min, int max, out int? value)
     {
         value = null;
-        if (reader.TryReadNil()) return true;
-        if (!reader.TryReadInt32(out int read) || read < min || read > max) return false;
+        if (reader.TryReadNil())
+            return true;
+        if (!reader.TryReadInt32(out int read) || read < min || read > max)
+            return false;
         value = read;
         return true;
     }
@@ -101,27 +114,37 @@ internal static class MessagePackJobExtensions
     public static bool TryReadQueueName(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> name) =>
         reader.TryReadString(out name) && QueueName.IsValid(name);
 
-    public static bool TryReadPayloadOrNil(this scoped ref MessagePackReader reader, out PayloadKind? kind, out ReadOnlySpan<byte> payload)
+    public static bool TryReadPayloadOrNil(
+        this scoped ref MessagePackReader reader,
+        out PayloadKind? kind,
+        out ReadOnlySpan<byte> payload
+    )
     {
         payload = default;
         kind = null;
         if (!reader.TryReadNil())
         {
-            if (!reader.TryReadEnum(out PayloadKind given)) return false;
+            if (!reader.TryReadEnum(out PayloadKind given))
+                return false;
             kind = given;
         }
 
-        if (kind is null or PayloadKind.None) return reader.TryReadNil();
+        if (kind is null or PayloadKind.None)
+            return reader.TryReadNil();
         return reader.TryReadBinary(out payload) && payload.Length <= JobLimits.MaxPayloadBytes;
     }
 
     public static bool TryReadRetryOrNil(this scoped ref MessagePackReader reader, out RetryPolicy? policy)
     {
         policy = null;
-        if (reader.TryReadNil()) return true;
-        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out BackoffKind backoff)) return false;
-        if (!reader.TryReadDuration(out long baseMs) || !reader.TryReadDuration(out long maxMs)) return false;
-        if (!reader.TryReadInt32(out int jitterPpm) || jitterPpm is < 0 or > RetryPolicy.MaxJitterPpm) return false;
+        if (reader.TryReadNil())
+            return true;
+        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out BackoffKind backoff))
+            return false;
+        if (!reader.TryReadDuration(out long baseMs) || !reader.TryReadDuration(out long maxMs))
+            return false;
+        if (!reader.TryReadInt32(out int jitterPpm) || jitterPpm is < 0 or > RetryPolicy.MaxJitterPpm)
+            return false;
         policy = new RetryPolicy(backoff, baseMs, maxMs, jitterPpm);
         return true;
     }
@@ -136,7 +159,8 @@ internal static class MessagePackJobExtensions
     {
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TrySkip()) return false;
+            if (!reader.TrySkip())
+                return false;
         }
 
         return true;

@@ -47,7 +47,11 @@ public ref struct ScheduleSpec
     {
         ScheduleSpec read = default;
         var reader = new MessagePackReader(encoded);
-        bool isValid = encoded.Length <= JobLimits.MaxScheduleBytes && reader.TryReadArray(FieldCount) && read.TryReadFields(ref reader) && reader.IsAtEnd;
+        bool isValid =
+            encoded.Length <= JobLimits.MaxScheduleBytes
+            && reader.TryReadArray(FieldCount)
+            && read.TryReadFields(ref reader)
+            && reader.IsAtEnd;
         spec = read;
         return isValid;
     }

@@ -41,7 +41,11 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         string after = saved?.Event ?? string.Join('-', cluster.Shards.Select(_ => "0"));
         topic.SavePosition(relay, after, saved?.At ?? DateTimeOffset.UtcNow);
         topic.Confirm(cancellationToken); // verifies that the topic exists before any jobs are sent
-        Colored.WriteError(saved is { } known ? $"resuming after {Times.Text(known.At)}." : "no earlier position: starting with the jobs that the cluster still retains.");
+        Colored.WriteError(
+            saved is { } known
+                ? $"resuming after {Times.Text(known.At)}."
+                : "no earlier position: starting with the jobs that the cluster still retains."
+        );
 
         DateTimeOffset? knownUntil = saved?.At;
         Channel<JobEvent> events = Channel.CreateBounded<JobEvent>(MaxBufferedEvents);
@@ -49,18 +53,22 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         var batch = new List<JobEvent>(MaxBatchSize);
         while (await events.Reader.WaitToReadAsync(cancellationToken))
         {
-            while (batch.Count < MaxBatchSize && events.Reader.TryRead(out JobEvent? jobEvent)) batch.Add(jobEvent);
-            if (batch.Exists(jobEvent => jobEvent.IsGap)) await SendRetainedJobsAsync(knownUntil, cancellationToken);
+            while (batch.Count < MaxBatchSize && events.Reader.TryRead(out JobEvent? jobEvent))
+                batch.Add(jobEvent);
+            if (batch.Exists(jobEvent => jobEvent.IsGap))
+                await SendRetainedJobsAsync(knownUntil, cancellationToken);
             await SendAsync(batch.FindAll(IsWanted), cancellationToken);
             knownUntil = batch[^1].IsGap ? DateTimeOffset.UtcNow : batch[^1].At;
             topic.SavePosition(relay, batch[^1].Id, knownUntil.Value);
-            if (batch.Count < MaxBatchSize) await Task.Delay(BatchDelay, cancellationToken);
+            if (batch.Count < MaxBatchSize)
+                await Task.Delay(BatchDelay, cancellationToken);
             batch.Clear();
         }
     }
 
     private bool IsWanted(JobEvent jobEvent) =>
-        jobEvent.To is JobState.Succeeded or JobState.Dead or JobState.Cancelled && (queues.Count == 0 || queues.Contains(jobEvent.Queue, StringComparer.Ordinal));
+        jobEvent.To is JobState.Succeeded or JobState.Dead or JobState.Cancelled
+        && (queues.Count == 0 || queues.Contains(jobEvent.Queue, StringComparer.Ordinal));
 
     /// <summary>Copies the event stream to the channel. An exception is passed on to the channel's reader.</summary>
     private async Task FollowAsync(string after, ChannelWriter<JobEvent> into, CancellationToken cancellationToken)
@@ -71,7 +79,8 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
             await foreach (JobEvent jobEvent in client.WatchAsync(after: after, cancellationToken: cancellationToken))
             {
                 // Irrelevant events only advance the saved position, so one per second is enough.
-                if (!jobEvent.IsGap && !IsWanted(jobEvent) && Environment.TickCount64 - position < PositionEveryMs) continue;
+                if (!jobEvent.IsGap && !IsWanted(jobEvent) && Environment.TickCount64 - position < PositionEveryMs)
+                    continue;
                 position = Environment.TickCount64;
                 await into.WriteAsync(jobEvent, cancellationToken);
             }
@@ -86,8 +95,11 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     {
         var records = new JobRecord[ended.Count];
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentReads, CancellationToken = cancellationToken };
-        await Parallel.ForAsync(0, records.Length, options, async (i, _) => records[i] = await ReadAsync(ended[i], cancellationToken));
-        foreach (JobRecord record in records) topic.Send(record);
+        await Parallel.ForAsync(0, records.Length, options, async (i, _) =>
+            records[i] = await ReadAsync(ended[i], cancellationToken)
+        );
+        foreach (JobRecord record in records)
+            topic.Send(record);
         topic.Confirm(cancellationToken);
     }
 
@@ -96,7 +108,8 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         try
         {
             using JsonDocument job = await client.GetJsonAsync("v1/jobs/" + ended.Job, cancellationToken: cancellationToken);
-            if (job.RootElement.GetProperty("state").ValueEquals(JobRecord.StateOf(ended))) return JobRecord.Of(job.RootElement, withPayload);
+            if (job.RootElement.GetProperty("state").ValueEquals(JobRecord.StateOf(ended)))
+                return JobRecord.Of(job.RootElement, withPayload);
         }
         catch (RaftQueueException exception) when (exception.Code == "job_not_found")
         {
@@ -114,7 +127,9 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         (int sent, int missed) = (0, 0);
         foreach (string? queue in queues.DefaultIfEmpty())
         {
-            string path = "v1/jobs?limit=1000&state=succeeded&state=dead&state=cancelled" + (queue is null ? "" : "&queue=" + Uri.EscapeDataString(queue));
+            string path =
+                "v1/jobs?limit=1000&state=succeeded&state=dead&state=cancelled"
+                + (queue is null ? "" : "&queue=" + Uri.EscapeDataString(queue));
             string? cursor = "";
             while (cursor is not null)
             {
@@ -123,16 +138,23 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
                 {
                     topic.Send(JobRecord.Of(job, withPayload));
                     sent++;
-                    if (job.GetProperty("finishedAt").GetDateTimeOffset() > knownUntil) missed++;
+                    if (job.GetProperty("finishedAt").GetDateTimeOffset() > knownUntil)
+                        missed++;
                 }
 
                 topic.Confirm(cancellationToken);
-                cursor = page.RootElement.TryGetProperty("next", out JsonElement next) ? "&cursor=" + Uri.EscapeDataString(next.GetString()!) : null;
+                cursor = page.RootElement.TryGetProperty("next", out JsonElement next)
+                    ? "&cursor=" + Uri.EscapeDataString(next.GetString()!)
+                    : null;
             }
         }
 
-        Colored.WriteError(knownUntil is { } since
-            ? $"events from {Times.Text(since)} to {Times.Text(now)} were missed. Sent all {sent} finished jobs that the cluster retains, {missed} of them from that period. Jobs that are no longer retained are missing."
-            : $"{sent} jobs that finished before {Times.Text(now)} were sent. Jobs that the cluster no longer retains are missing.");
+        Colored.WriteError(
+            knownUntil is { } since
+                ? $"events from {Times.Text(since)} to {Times.Text(now)} were missed. Sent all {sent} finished jobs that "
+                    + $"the cluster retains, {missed} of them from that period. Jobs that are no longer retained are missing."
+                : $"{sent} jobs that finished before {Times.Text(now)} were sent. "
+                    + $"Jobs that the cluster no longer retains are missing."
+        );
     }
 }

@@ -26,7 +26,18 @@ internal sealed record JobRecord(string Job, string Queue, string State, string?
 
     /// <summary>Builds a record from the event alone, for a job that has been removed or has changed state since.</summary>
     public static JobRecord Of(JobEvent ended) =>
-        Of(JsonSerializer.SerializeToElement(new { id = ended.Job, queue = ended.Queue, state = StateOf(ended), finishedAt = Times.Text(ended.At) }), static _ => true);
+        Of(
+            JsonSerializer.SerializeToElement(
+                new
+                {
+                    id = ended.Job,
+                    queue = ended.Queue,
+                    state = StateOf(ended),
+                    finishedAt = Times.Text(ended.At),
+                }
+            ),
+            static _ => true
+        );
 
     public static string StateOf(JobEvent ended) => ended.To!.Value.ToString().ToLowerInvariant();
 
@@ -53,6 +64,12 @@ internal sealed record JobRecord(string Job, string Queue, string State, string?
         }
 
         string? version = job.TryGetProperty("version", out JsonElement number) ? number.GetRawText() : null;
-        return new JobRecord(job.GetProperty("id").GetString()!, job.GetProperty("queue").GetString()!, job.GetProperty("state").GetString()!, version, value.WrittenSpan.ToArray());
+        return new JobRecord(
+            job.GetProperty("id").GetString()!,
+            job.GetProperty("queue").GetString()!,
+            job.GetProperty("state").GetString()!,
+            version,
+            value.WrittenSpan.ToArray()
+        );
     }
 }

@@ -10,10 +10,18 @@ internal sealed partial record KafkaAddress(string Brokers, string Topic)
 {
     /// <summary>Parses an address.</summary>
     /// <exception cref="UsageException">The text is not a valid address.</exception>
-    public static KafkaAddress Parse(string text) => AddressPattern().Match(text) is { Success: true } parts
-        ? new KafkaAddress(parts.Groups["brokers"].Value, parts.Groups["topic"].Value)
-        : throw new UsageException("the address must be kafka://HOST[:PORT][,HOST…]/TOPIC. Put other connection settings in the --kafka-settings file.");
+    public static KafkaAddress Parse(string text) =>
+        AddressPattern().Match(text) is { Success: true } parts
+            ? new KafkaAddress(parts.Groups["brokers"].Value, parts.Groups["topic"].Value)
+            : throw new UsageException(
+                "the address must be kafka://HOST[:PORT][,HOST…]/TOPIC. "
+                    + "Put other connection settings in the --kafka-settings file."
+            );
 
-    [GeneratedRegex(@"\Akafka://(?<brokers>[A-Za-z0-9.:,\[\]_-]+)/(?<topic>[A-Za-z0-9._-]{1,249})\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"\Akafka://(?<brokers>[A-Za-z0-9.:,\[\]_-]+)/(?<topic>[A-Za-z0-9._-]{1,249})\z",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex AddressPattern();
 }

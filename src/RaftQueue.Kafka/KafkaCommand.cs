@@ -14,15 +14,24 @@ internal static class KafkaCommand
 {
     private static readonly TimeSpan Forever = TimeSpan.FromDays(100_000);
 
-    private static readonly Argument<string> Address = new("TOPIC") { Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC." };
+    private static readonly Argument<string> Address = new("TOPIC")
+    {
+        Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC.",
+    };
 
-    private static readonly Option<string[]> Queues = new("--queue") { Description = "Publish only jobs of this queue. May be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Queues = new("--queue")
+    {
+        Description = "Publish only jobs of this queue. May be repeated.",
+        HelpName = "NAME",
+    };
 
     private static readonly Option<bool> Payload = new("--payload") { Description = "Include the jobs' payloads." };
 
     private static readonly Option<string?> Positions = new("--position-topic")
     {
-        Description = "The topic that stores the relay's position. Default: TOPIC-position. Relays that publish to the same topic each need their own.",
+        Description =
+            "The topic that stores the relay's position. Default: TOPIC-position. "
+            + "Relays that publish to the same topic each need their own.",
         HelpName = "NAME",
     };
 
@@ -35,15 +44,26 @@ internal static class KafkaCommand
     public static async Task<int> RunAsync(string[] args)
     {
         var cluster = new ClientSettings();
-        var root = new RootCommand("Publishes every finished job to a Kafka topic, at least once. Runs until Ctrl-C.") { Address, Queues, Payload, Positions, Settings };
+        var root = new RootCommand("Publishes every finished job to a Kafka topic, at least once. Runs until Ctrl-C.")
+        {
+            Address,
+            Queues,
+            Payload,
+            Positions,
+            Settings,
+        };
         cluster.AddServersTo(root);
         root.SetAction((parsed, _) => RelayAsync(cluster, parsed));
         ParseResult parsed = root.Parse(args);
-        foreach (var error in parsed.Errors) Colored.WriteError(error.Message);
-        if (parsed.Errors.Count > 0) return ExitCode.UsageError;
+        foreach (var error in parsed.Errors)
+            Colored.WriteError(error.Message);
+        if (parsed.Errors.Count > 0)
+            return ExitCode.UsageError;
         try
         {
-            return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
+            return await parsed.InvokeAsync(
+                new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }
+            );
         }
         catch (UsageException exception)
         {
@@ -64,15 +84,17 @@ internal static class KafkaCommand
     private static async Task<int> RelayAsync(ClientSettings cluster, ParseResult parsed)
     {
         var outage = new Outage("The cluster");
-        using var client = new RaftQueueClient(new RaftQueueClientOptions
-        {
-            Servers = cluster.Servers(parsed),
-            Token = cluster.Token(parsed),
-            CertificateAuthorities = cluster.Authorities(parsed),
-            RetryFor = Forever,
-            OnNoResponse = error => outage.Report(error?.Message ?? "no response yet"),
-            OnRecovered = outage.End,
-        });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions
+            {
+                Servers = cluster.Servers(parsed),
+                Token = cluster.Token(parsed),
+                CertificateAuthorities = cluster.Authorities(parsed),
+                RetryFor = Forever,
+                OnNoResponse = error => outage.Report(error?.Message ?? "no response yet"),
+                OnRecovered = outage.End,
+            }
+        );
         using KafkaTopic topic = Open(parsed);
         using var signals = new StopSignals();
         try
@@ -95,17 +117,23 @@ internal static class KafkaCommand
         string? file = parsed.GetValue(Settings);
         try
         {
-            return new KafkaTopic(address, parsed.GetValue(Positions) ?? address.Topic + "-position", file is null ? [] : Read(file));
+            return new KafkaTopic(
+                address,
+                parsed.GetValue(Positions) ?? address.Topic + "-position",
+                file is null ? [] : Read(file)
+            );
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException)
         {
             throw new UsageException($"cannot use the --kafka-settings file \"{file}\": {exception.Message}");
         }
     }
 
-    private static Dictionary<string, string> Read(string file) => File.ReadLines(file)
-        .Select(line => line.Trim())
-        .Where(line => line is not ("" or ['#', ..]))
-        .Select(line => line.Split('=', 2, StringSplitOptions.TrimEntries))
-        .ToDictionary(parts => parts[0], parts => parts.ElementAtOrDefault(1) ?? "", StringComparer.Ordinal);
+    private static Dictionary<string, string> Read(string file) =>
+        File.ReadLines(file)
+            .Select(line => line.Trim())
+            .Where(line => line is not ("" or ['#', ..]))
+            .Select(line => line.Split('=', 2, StringSplitOptions.TrimEntries))
+            .ToDictionary(parts => parts[0], parts => parts.ElementAtOrDefault(1) ?? "", StringComparer.Ordinal);
 }

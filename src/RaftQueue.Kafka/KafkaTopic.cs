@@ -61,16 +61,24 @@ internal sealed class KafkaTopic : IDisposable
     {
         // the client requires a group id, but the group is never joined
         var config = new ConsumerConfig(_settings) { GroupId = "raftqueue-kafka", EnableAutoCommit = false };
-        using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+        using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config)
+            .SetErrorHandler(OnError)
+            .SetLogHandler(IgnoreLog)
+            .Build();
         while (true)
         {
             try
             {
                 ConsumeResult<string, byte[]>? last = FindLast(consumer);
                 _outage.End();
-                return last?.Message.Key == relay ? (Encoding.UTF8.GetString(last.Message.Value), last.Message.Timestamp.UtcDateTime) : null;
+                return last?.Message.Key == relay
+                    ? (Encoding.UTF8.GetString(last.Message.Value), last.Message.Timestamp.UtcDateTime)
+                    : null;
             }
-            catch (KafkaException exception) when (exception.Error.IsLocalError || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition)
+            catch (KafkaException exception)
+                when (exception.Error.IsLocalError
+                    || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition
+                )
             {
                 _outage.Report(_lastError ?? exception.Error.Reason);
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
@@ -83,13 +91,36 @@ internal sealed class KafkaTopic : IDisposable
     /// again.
     /// </summary>
     public void SavePosition(string relay, string afterEvent, DateTimeOffset at) =>
-        Produce(_positions, new Message<string, byte[]> { Key = relay, Value = Encoding.UTF8.GetBytes(afterEvent), Timestamp = new Timestamp(at) }, record: null);
+        Produce(
+            _positions,
+            new Message<string, byte[]>
+            {
+                Key = relay,
+                Value = Encoding.UTF8.GetBytes(afterEvent),
+                Timestamp = new Timestamp(at),
+            },
+            record: null
+        );
 
     public void Send(JobRecord record)
     {
-        var headers = new Headers { { "job", Encoding.UTF8.GetBytes(record.Job) }, { "state", Encoding.UTF8.GetBytes(record.State) } };
-        if (record.Version is not null) headers.Add("version", Encoding.UTF8.GetBytes(record.Version));
-        Produce(new TopicPartition(_topic, Partition.Any), new Message<string, byte[]> { Key = record.Key, Value = record.Value, Headers = headers }, record);
+        var headers = new Headers
+        {
+            { "job", Encoding.UTF8.GetBytes(record.Job) },
+            { "state", Encoding.UTF8.GetBytes(record.State) },
+        };
+        if (record.Version is not null)
+            headers.Add("version", Encoding.UTF8.GetBytes(record.Version));
+        Produce(
+            new TopicPartition(_topic, Partition.Any),
+            new Message<string, byte[]>
+            {
+                Key = record.Key,
+                Value = record.Value,
+                Headers = headers,
+            },
+            record
+        );
     }
 
     /// <summary>
@@ -104,24 +135,30 @@ internal sealed class KafkaTopic : IDisposable
         _tooLarge.Clear();
         foreach (JobRecord record in tooLarge)
         {
-            Colored.WriteError($"job {record.Job} of queue {record.Queue} is too large for the topic and is published without its content.");
+            Colored.WriteError(
+                $"job {record.Job} of queue {record.Queue} is too large for the topic and is published without its content."
+            );
             Send(record.WithoutContent());
         }
 
-        if (tooLarge.Length > 0) Flush(cancellationToken);
-        if (!_tooLarge.IsEmpty) throw new KafkaException(ErrorCode.MsgSizeTooLarge);
+        if (tooLarge.Length > 0)
+            Flush(cancellationToken);
+        if (!_tooLarge.IsEmpty)
+            throw new KafkaException(ErrorCode.MsgSizeTooLarge);
     }
 
     private void Flush(CancellationToken cancellationToken)
     {
         while (Volatile.Read(ref _unconfirmed) > 0)
         {
-            if (_producer.Flush(OperationTimeout) == 0) continue;
+            if (_producer.Flush(OperationTimeout) == 0)
+                continue;
             _outage.Report(_lastError ?? "no response yet");
             cancellationToken.ThrowIfCancellationRequested();
         }
 
-        if (_rejection is { } rejection) throw new KafkaException(rejection);
+        if (_rejection is { } rejection)
+            throw new KafkaException(rejection);
         _lastError = null;
         _outage.End();
     }
@@ -141,8 +178,10 @@ internal sealed class KafkaTopic : IDisposable
 
     private void OnDelivery(string topic, Error error, JobRecord? record)
     {
-        if (error.Code == ErrorCode.MsgSizeTooLarge && record is not null) _tooLarge.Enqueue(record);
-        else if (error.IsError) _rejection ??= new Error(error.Code, $"topic {topic}: {error.Reason}");
+        if (error.Code == ErrorCode.MsgSizeTooLarge && record is not null)
+            _tooLarge.Enqueue(record);
+        else if (error.IsError)
+            _rejection ??= new Error(error.Code, $"topic {topic}: {error.Reason}");
         Interlocked.Decrement(ref _unconfirmed);
     }
 
@@ -151,11 +190,17 @@ internal sealed class KafkaTopic : IDisposable
         try
         {
             WatermarkOffsets all = consumer.QueryWatermarkOffsets(_positions, OperationTimeout);
-            if (all.High == all.Low) return null;
+            if (all.High == all.Low)
+                return null;
             consumer.Assign(new TopicPartitionOffset(_positions, all.High - 1));
             return consumer.Consume(OperationTimeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
         }
-        catch (KafkaException exception) when (exception.Error.Code is ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.Local_UnknownPartition)
+        catch (KafkaException exception)
+            when (exception.Error.Code
+                    is ErrorCode.UnknownTopicOrPart
+                        or ErrorCode.Local_UnknownTopic
+                        or ErrorCode.Local_UnknownPartition
+            )
         {
             return null;
         }
@@ -166,12 +211,12 @@ internal sealed class KafkaTopic : IDisposable
     /// </summary>
     private void OnError(IClient client, Error error)
     {
-        if (error.Code != ErrorCode.Local_AllBrokersDown) _lastError = error.Reason;
-        if (error.IsFatal) _rejection ??= error; // pending records fail next, but without this reason
+        if (error.Code != ErrorCode.Local_AllBrokersDown)
+            _lastError = error.Reason;
+        if (error.IsFatal)
+            _rejection ??= error; // pending records fail next, but without this reason
     }
 
     /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
-    private static void IgnoreLog(IClient client, LogMessage message)
-    {
-    }
+    private static void IgnoreLog(IClient client, LogMessage message) { }
 }

@@ -10,11 +10,13 @@ internal sealed class Outage(string system)
 
     public void Report(string why)
     {
-        if (Interlocked.Exchange(ref _isReported, 1) == 0) Colored.WriteError($"{system} is not responding; retrying: {why}");
+        if (Interlocked.Exchange(ref _isReported, 1) == 0)
+            Colored.WriteError($"{system} is not responding; retrying: {why}");
     }
 
     public void End()
     {
-        if (Interlocked.Exchange(ref _isReported, 0) == 1) Colored.WriteError($"{system} is responding again.");
+        if (Interlocked.Exchange(ref _isReported, 0) == 1)
+            Colored.WriteError($"{system} is responding again.");
     }
 }

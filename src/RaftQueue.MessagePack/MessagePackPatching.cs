@@ -15,5 +15,8 @@ public static class MessagePackPatching
     /// <param name="offset">The header's offset in the buffer.</param>
     /// <param name="count">The number of array elements or map pairs.</param>
     public static void SetCount(PooledBuffer buffer, int offset, int count) =>
-        BinaryPrimitives.WriteUInt16BigEndian(buffer.Patch(offset + 1, HeaderBytes - 1), checked((ushort)Math.Min(count, ushort.MaxValue)));
+        BinaryPrimitives.WriteUInt16BigEndian(
+            buffer.Patch(offset + 1, HeaderBytes - 1),
+            checked((ushort)Math.Min(count, ushort.MaxValue))
+        );
 }

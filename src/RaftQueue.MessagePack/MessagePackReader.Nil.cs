@@ -7,8 +7,10 @@ public ref partial struct MessagePackReader
     public bool TryReadInt64OrNil(out long? value)
     {
         value = null;
-        if (TryReadNil()) return true;
-        if (!TryReadInt64(out long read)) return false;
+        if (TryReadNil())
+            return true;
+        if (!TryReadInt64(out long read))
+            return false;
         value = read;
         return true;
     }
@@ -17,8 +19,10 @@ public ref partial struct MessagePackReader
     public bool TryReadUInt64OrNil(out ulong? value)
     {
         value = null;
-        if (TryReadNil()) return true;
-        if (!TryReadUInt64(out ulong read)) return false;
+        if (TryReadNil())
+            return true;
+        if (!TryReadUInt64(out ulong read))
+            return false;
         value = read;
         return true;
     }
@@ -27,8 +31,10 @@ public ref partial struct MessagePackReader
     public bool TryReadBoolOrNil(out bool? value)
     {
         value = null;
-        if (TryReadNil()) return true;
-        if (!TryReadBool(out bool read)) return false;
+        if (TryReadNil())
+            return true;
+        if (!TryReadBool(out bool read))
+            return false;
         value = read;
         return true;
     }

@@ -34,7 +34,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// <summary>Consumes the next value if it is nil.</summary>
     public bool TryReadNil()
     {
-        if (NextCode != MessagePackCode.Nil) return false;
+        if (NextCode != MessagePackCode.Nil)
+            return false;
         _position++;
         return true;
     }
@@ -42,7 +43,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     public bool TryReadBool(out bool value)
     {
         value = false;
-        if (IsAtEnd || (_data[_position] & 0xfe) != MessagePackCode.False) return false;
+        if (IsAtEnd || (_data[_position] & 0xfe) != MessagePackCode.False)
+            return false;
         value = _data[_position++] == MessagePackCode.True;
         return true;
     }
@@ -51,7 +53,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     public bool TryReadInt64(out long value)
     {
         // Most integers fit in one byte, so only this fast path is inlined into callers.
-        if (NextCode > MessagePackCode.PositiveFixIntMax) return TryReadInt64Slow(out value);
+        if (NextCode > MessagePackCode.PositiveFixIntMax)
+            return TryReadInt64Slow(out value);
         value = _data[_position++];
         return true;
     }
@@ -101,7 +104,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     public bool TryReadDouble(out double value)
     {
         value = 0;
-        if (IsAtEnd) return false;
+        if (IsAtEnd)
+            return false;
         ReadOnlySpan<byte> rest = _data[_position..];
         switch (rest[0])
         {
@@ -122,7 +126,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     public bool TryReadString(out ReadOnlySpan<byte> utf8)
     {
         int length = NextCode - MessagePackCode.FixString;
-        if (length is < 0 or > 31 || length >= Remaining) return TryTakeContent(MessagePackType.String, out utf8);
+        if (length is < 0 or > 31 || length >= Remaining)
+            return TryTakeContent(MessagePackType.String, out utf8);
         utf8 = _data.Slice(_position + 1, length);
         _position += 1 + length;
         return true;
@@ -133,7 +138,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     {
         int start = _position;
         text = null;
-        if (!TryReadString(out ReadOnlySpan<byte> utf8)) return false;
+        if (!TryReadString(out ReadOnlySpan<byte> utf8))
+            return false;
         if (!Utf8.IsValid(utf8))
         {
             _position = start;
@@ -174,9 +180,12 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// </summary>
     public bool TrySkip()
     {
-        if (TryReadNil()) return true;
-        if (!TryPeekHeader(out int size, out int content, out long children)) return false;
-        if (children > 0) return TrySkipNested();
+        if (TryReadNil())
+            return true;
+        if (!TryPeekHeader(out int size, out int content, out long children))
+            return false;
+        if (children > 0)
+            return TrySkipNested();
         _position += size + content;
         return true;
     }
@@ -188,19 +197,23 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
         int depth = 0;
         do
         {
-            if (!TryPeekHeader(out int size, out int content, out long children)) break;
+            if (!TryPeekHeader(out int size, out int content, out long children))
+                break;
             _position += size + content;
-            if (depth > 0) open[depth - 1]--;
+            if (depth > 0)
+                open[depth - 1]--;
             if (children > 0)
             {
-                if (depth == MaxDepth) break;
+                if (depth == MaxDepth)
+                    break;
                 open[depth++] = children;
             }
 
-            while (depth > 0 && open[depth - 1] == 0) depth--;
-            if (depth == 0) return true;
-        }
-        while (true);
+            while (depth > 0 && open[depth - 1] == 0)
+                depth--;
+            if (depth == 0)
+                return true;
+        } while (true);
         _position = start;
         return false;
     }
@@ -208,7 +221,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     private bool TryTakeHeader(MessagePackType type, out int values)
     {
         values = 0;
-        if (NextType != type || !TryPeekHeader(out int size, out _, out long children)) return false;
+        if (NextType != type || !TryPeekHeader(out int size, out _, out long children))
+            return false;
         _position += size;
         values = (int)children;
         return true;
@@ -217,7 +231,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     private bool TryTakeContent(MessagePackType type, out ReadOnlySpan<byte> content)
     {
         content = default;
-        if (NextType != type || !TryPeekHeader(out int size, out int length, out _)) return false;
+        if (NextType != type || !TryPeekHeader(out int size, out int length, out _))
+            return false;
         content = _data.Slice(_position + size, length);
         _position += size + length;
         return true;

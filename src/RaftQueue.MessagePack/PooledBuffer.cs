@@ -57,8 +57,10 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     public void Reserve(int bytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
-        if (!HasCapacityFor(bytes)) throw CreateFullException(bytes);
-        if (bytes > _array.Length - _length) Resize(_length + bytes);
+        if (!HasCapacityFor(bytes))
+            throw CreateFullException(bytes);
+        if (bytes > _array.Length - _length)
+            Resize(_length + bytes);
     }
 
     /// <summary>Discards the content and keeps the array.</summary>
@@ -68,7 +70,8 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     public void Clear(int maxRetainedBytes)
     {
         _length = 0;
-        if (_array.Length <= maxRetainedBytes) return;
+        if (_array.Length <= maxRetainedBytes)
+            return;
         Return(_array);
         _array = Rent(MinArrayLength);
     }
@@ -145,7 +148,8 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// <summary>Releases the array. Idempotent.</summary>
     public void Dispose()
     {
-        if (IsDisposed) return;
+        if (IsDisposed)
+            return;
         Return(_array);
         _array = [];
         _length = 0;
@@ -156,20 +160,24 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     private void EnsureCapacity(int sizeHint)
     {
         int wanted = Math.Max(sizeHint, 1);
-        if (wanted > _array.Length - _length || wanted > MaxBytes - _length) Grow(wanted, sizeHint);
+        if (wanted > _array.Length - _length || wanted > MaxBytes - _length)
+            Grow(wanted, sizeHint);
     }
 
     private void Grow(int wanted, int sizeHint)
     {
         ObjectDisposedException.ThrowIf(IsDisposed, this);
         ArgumentOutOfRangeException.ThrowIfNegative(sizeHint);
-        if (sizeHint > MaxBytes - _length) throw CreateFullException(sizeHint);
-        if (wanted <= _array.Length - _length) return;
+        if (sizeHint > MaxBytes - _length)
+            throw CreateFullException(sizeHint);
+        if (wanted <= _array.Length - _length)
+            return;
         long size = Math.Max((long)_length + wanted, Math.Min(2L * _array.Length, MaxBytes));
         Resize((int)size);
     }
 
-    private InvalidOperationException CreateFullException(int wanted) => new($"The buffer is full: {_length} + {wanted} bytes exceeds the limit of {MaxBytes}.");
+    private InvalidOperationException CreateFullException(int wanted) =>
+        new($"The buffer is full: {_length} + {wanted} bytes exceeds the limit of {MaxBytes}.");
 
     private void Resize(int size)
     {
@@ -185,6 +193,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     private static void Return(byte[] array)
     {
-        if (array.Length <= MaxPooledArrayLength) ArrayPool<byte>.Shared.Return(array);
+        if (array.Length <= MaxPooledArrayLength)
+            ArrayPool<byte>.Shared.Return(array);
     }
 }

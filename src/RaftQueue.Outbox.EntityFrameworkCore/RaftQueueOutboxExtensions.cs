@@ -16,13 +16,14 @@ public static class RaftQueueOutboxExtensions
     /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
     /// from <see cref="OutboxSchema"/> to <c>migrationBuilder.Sql</c> in a migration.
     /// </summary>
-    public static ModelBuilder AddRaftQueueOutbox(this ModelBuilder model) => model.Entity<OutboxJob>(job =>
-    {
-        job.ToTable("raftqueue_outbox", table => table.ExcludeFromMigrations());
-        job.Property(row => row.Id).HasColumnName("id");
-        job.Property(row => row.Queue).HasColumnName("queue");
-        job.Property(row => row.Job).HasColumnName("job");
-    });
+    public static ModelBuilder AddRaftQueueOutbox(this ModelBuilder model) =>
+        model.Entity<OutboxJob>(job =>
+        {
+            job.ToTable("raftqueue_outbox", table => table.ExcludeFromMigrations());
+            job.Property(row => row.Id).HasColumnName("id");
+            job.Property(row => row.Queue).HasColumnName("queue");
+            job.Property(row => row.Job).HasColumnName("job");
+        });
 
     /// <summary>
     /// Adds a job to the context's pending changes. The job is enqueued if and only if the next <c>SaveChanges</c> is committed.
@@ -37,8 +38,13 @@ public static class RaftQueueOutboxExtensions
     /// </param>
     /// <param name="options">Additional job options.</param>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public static async Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, string queue, T payload, NewJob? options = null) =>
-        db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false) });
+    public static async Task EnqueueAsync<T>(
+        this JobOutbox outbox,
+        DbContext db,
+        string queue,
+        T payload,
+        NewJob? options = null
+    ) => db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false) });
 
     /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload

@@ -34,13 +34,24 @@ public sealed class JobOutbox(RaftQueueClient client)
     /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task EnqueueAsync<T>(
-        DbConnection connection, DbTransaction transaction, string queue, T payload, NewJob? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
+        DbConnection connection,
+        DbTransaction transaction,
+        string queue,
+        T payload,
+        NewJob? options = null,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
 
     /// <summary>Enqueues a job.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
-    public async Task EnqueueAsync(DbConnection connection, DbTransaction transaction, string queue, NewJob job, CancellationToken cancellationToken = default)
+    public async Task EnqueueAsync(
+        DbConnection connection,
+        DbTransaction transaction,
+        string queue,
+        NewJob job,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(connection);
         ArgumentNullException.ThrowIfNull(transaction);
@@ -54,7 +65,8 @@ public sealed class JobOutbox(RaftQueueClient client)
     }
 
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    internal Task<string> ToTextAsync<T>(string queue, T payload, NewJob? options) => ToTextAsync(queue, client.ToJob(payload, options));
+    internal Task<string> ToTextAsync<T>(string queue, T payload, NewJob? options) =>
+        ToTextAsync(queue, client.ToJob(payload, options));
 
     /// <summary>Returns the value for the <c>job</c> column, which is the job in the format of the HTTP API.</summary>
     internal async Task<string> ToTextAsync(string queue, NewJob job)
@@ -62,7 +74,8 @@ public sealed class JobOutbox(RaftQueueClient client)
         ArgumentNullException.ThrowIfNull(queue);
         ArgumentNullException.ThrowIfNull(job);
         NewJob prepared = await client.PrepareAsync(job with { Queue = queue }).ConfigureAwait(false);
-        if (prepared.UsesRefs) throw new ArgumentException(OutboxRow.RefsNotAllowed, nameof(job));
+        if (prepared.UsesRefs)
+            throw new ArgumentException(OutboxRow.RefsNotAllowed, nameof(job));
         return JsonSerializer.Serialize(prepared with { Queue = null }, ClientJson.Relaxed.NewJob);
     }
 }

@@ -91,9 +91,11 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
                 measureAt = now + (long)RetryDelay.TotalMilliseconds;
             }
 
-            foreach (string queue in _heldUntil.Where(held => held.Value <= now).Select(held => held.Key).ToArray()) _heldUntil.Remove(queue);
+            foreach (string queue in _heldUntil.Where(held => held.Value <= now).Select(held => held.Key).ToArray())
+                _heldUntil.Remove(queue);
             IReadOnlyList<OutboxRow> rows = await table.ReadAsync(_heldUntil.Keys, stoppingToken).ConfigureAwait(false);
-            if (rows.Count == 0 && _heldUntil.Count == 0 && untilEmpty) return;
+            if (rows.Count == 0 && _heldUntil.Count == 0 && untilEmpty)
+                return;
             bool isHealthy = await SendAsync(rows, stoppingToken, abort).ConfigureAwait(false);
             await table.DeleteAsync(rows.Where(row => row.IsEnqueued)).ConfigureAwait(false);
             foreach (OutboxRow row in rows.Where(row => row.RejectionReason is not null))
@@ -103,7 +105,8 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
             }
 
             _log.Recovered(Database);
-            if (!isHealthy || !table.HasMore) await Task.Delay(isHealthy ? PollInterval : RetryDelay, stoppingToken).ConfigureAwait(false);
+            if (!isHealthy || !table.HasMore)
+                await Task.Delay(isHealthy ? PollInterval : RetryDelay, stoppingToken).ConfigureAwait(false);
         }
     }
 
@@ -112,14 +115,20 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     {
         using var round = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
         round.CancelAfter(MaxRoundDuration);
-        IEnumerable<OutboxRow[]> queues = rows.Where(row => row.RejectionReason is null).GroupBy(row => row.Queue, StringComparer.Ordinal).Select(queue => queue.ToArray());
+        IEnumerable<OutboxRow[]> queues = rows.Where(row => row.RejectionReason is null)
+            .GroupBy(row => row.Queue, StringComparer.Ordinal)
+            .Select(queue => queue.ToArray());
         foreach (OutboxRow[][] chunk in queues.Chunk(MaxConcurrentQueues))
         {
-            RaftQueueException?[] failures = await Task.WhenAll(chunk.Select(queue => _sender.TrySendAsync(queue, round.Token, abort))).ConfigureAwait(false);
+            RaftQueueException?[] failures = await Task.WhenAll(
+                    chunk.Select(queue => _sender.TrySendAsync(queue, round.Token, abort))
+                )
+                .ConfigureAwait(false);
             foreach ((OutboxRow[] queue, RaftQueueException? failure) in chunk.Zip(failures))
             {
                 string name = $"Queue {queue[0].Queue}";
-                if (failure is null) _log.Recovered(name);
+                if (failure is null)
+                    _log.Recovered(name);
                 else if (failure.Status is 403 or 429)
                 {
                     _log.Failed(name, failure.Message);
@@ -133,7 +142,8 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
             }
 
             _log.Recovered(Cluster);
-            if (round.IsCancellationRequested) return true;
+            if (round.IsCancellationRequested)
+                return true;
         }
 
         return true;

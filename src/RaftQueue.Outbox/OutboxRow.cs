@@ -25,7 +25,8 @@ internal sealed class OutboxRow
         Key = "outbox:" + key;
         Queue = queue;
         // URL normalization removes these path segments
-        if (queue is "" or "." or "..") RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
+        if (queue is "" or "." or "..")
+            RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
         try
         {
             Json = WithUnique(Encoding.UTF8.GetBytes(job));
@@ -61,12 +62,14 @@ internal sealed class OutboxRow
     /// </summary>
     private static bool UsesRefs(Utf8JsonReader reader)
     {
-        if (reader.ValueTextEquals("ref"u8)) return reader.Read() && reader.TokenType != JsonTokenType.Null;
+        if (reader.ValueTextEquals("ref"u8))
+            return reader.Read() && reader.TokenType != JsonTokenType.Null;
         if (!reader.ValueTextEquals("dependsOn"u8) || !reader.Read() || reader.TokenType != JsonTokenType.StartArray)
             return false;
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            if (reader.TokenType == JsonTokenType.String && reader.GetString() is ['#', ..]) return true;
+            if (reader.TokenType == JsonTokenType.String && reader.GetString() is ['#', ..])
+                return true;
             reader.Skip();
         }
 
@@ -79,20 +82,24 @@ internal sealed class OutboxRow
     {
         var reader = new Utf8JsonReader(job, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
-        if (reader.TokenType != JsonTokenType.StartObject) throw new JsonException("Found another JSON type.");
+        if (reader.TokenType != JsonTokenType.StartObject)
+            throw new JsonException("Found another JSON type.");
         int start = (int)reader.BytesConsumed;
         bool isEmpty = true;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             isEmpty = false;
             HasOwnUnique |= reader.ValueTextEquals("unique"u8);
-            if (UsesRefs(reader)) RejectionReason ??= RefsNotAllowed;
+            if (UsesRefs(reader))
+                RejectionReason ??= RefsNotAllowed;
             reader.Skip();
         }
 
         reader.Read(); // throws if there is trailing content
-        if (HasOwnUnique) return job;
-        string unique = $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
+        if (HasOwnUnique)
+            return job;
+        string unique =
+            $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
         return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];
     }
 }

@@ -21,7 +21,9 @@ internal sealed class OutboxTable : IAsyncDisposable
         select pg_try_advisory_lock(1917024353, 'raftqueue_outbox'::regclass::oid::int)::int
         """;
 
-    private const string LockMySql = "set wait_timeout = 120, time_zone = '+00:00'; select get_lock(concat('raftqueue_outbox ', left(sha2(database(), 256), 40)), 0)";
+    private const string LockMySql =
+        "set wait_timeout = 120, time_zone = '+00:00'; select get_lock(concat('raftqueue_outbox ', "
+        + "left(sha2(database(), 256), 40)), 0)";
 
     private readonly DbConnection _connection;
     private int _rowLimit = MaxRows;
@@ -42,28 +44,44 @@ internal sealed class OutboxTable : IAsyncDisposable
     public async Task<bool> TryLockAsync(CancellationToken cancellationToken)
     {
         await using DbCommand version = Command("select version()");
-        bool isPostgreSql = ((string)(await version.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!).StartsWith("PostgreSQL", StringComparison.Ordinal);
+        bool isPostgreSql = ((string)(await version.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!).StartsWith(
+            "PostgreSQL",
+            StringComparison.Ordinal
+        );
         await using DbCommand command = Command(isPostgreSql ? LockPostgreSql : LockMySql);
         await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        if (isPostgreSql) await reader.NextResultAsync(cancellationToken).ConfigureAwait(false);
-        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
+        if (isPostgreSql)
+            await reader.NextResultAsync(cancellationToken).ConfigureAwait(false);
+        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false)
+            && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
     }
 
     /// <summary>Returns the age of the oldest row, or zero if the outbox is empty.</summary>
     public async Task<TimeSpan> GetLagAsync(CancellationToken cancellationToken)
     {
-        await using DbCommand command = Command("select current_timestamp(6), created_at from raftqueue_outbox order by id limit 1");
+        await using DbCommand command = Command(
+            "select current_timestamp(6), created_at from raftqueue_outbox order by id limit 1"
+        );
         await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) ? reader.GetDateTime(0) - reader.GetDateTime(1) : TimeSpan.Zero;
+        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false)
+            ? reader.GetDateTime(0) - reader.GetDateTime(1)
+            : TimeSpan.Zero;
     }
 
     /// <summary>Reads the oldest rows, as many as fit in one request.</summary>
     /// <param name="excludedQueues">Queues to skip because they currently accept no jobs.</param>
-    public async Task<IReadOnlyList<OutboxRow>> ReadAsync(IReadOnlyCollection<string> excludedQueues, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<OutboxRow>> ReadAsync(
+        IReadOnlyCollection<string> excludedQueues,
+        CancellationToken cancellationToken
+    )
     {
         await using DbCommand command = Command("");
-        foreach ((int i, string queue) in excludedQueues.Index()) command.AddParameter($"@q{i}", queue);
-        string others = excludedQueues.Count == 0 ? "" : $"where queue not in ({string.Join(',', excludedQueues.Select((_, i) => $"@q{i}"))})";
+        foreach ((int i, string queue) in excludedQueues.Index())
+            command.AddParameter($"@q{i}", queue);
+        string others =
+            excludedQueues.Count == 0
+                ? ""
+                : $"where queue not in ({string.Join(',', excludedQueues.Select((_, i) => $"@q{i}"))})";
         command.CommandText = $"select id, job_key, queue, job from raftqueue_outbox {others} order by id limit {_rowLimit}";
         await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var rows = new List<OutboxRow>();
@@ -72,7 +90,8 @@ internal sealed class OutboxTable : IAsyncDisposable
         {
             string job = reader.GetString(3);
             chars += job.Length;
-            if (chars > MaxChars && rows.Count > 0) break;
+            if (chars > MaxChars && rows.Count > 0)
+                break;
             rows.Add(new OutboxRow(reader.GetInt64(0), reader.GetValue(1).ToString()!, reader.GetString(2), job));
         }
 
@@ -89,7 +108,8 @@ internal sealed class OutboxTable : IAsyncDisposable
     public async Task DeleteAsync(IEnumerable<OutboxRow> rows)
     {
         string ids = string.Join(',', rows.Select(row => row.Id));
-        if (ids.Length == 0) return;
+        if (ids.Length == 0)
+            return;
         await using DbCommand command = Command($"delete from raftqueue_outbox where id in ({ids})");
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
@@ -98,10 +118,12 @@ internal sealed class OutboxTable : IAsyncDisposable
     public async Task MoveToFailedAsync(OutboxRow row)
     {
         await using DbTransaction transaction = await _connection.BeginTransactionAsync().ConfigureAwait(false);
-        await using DbCommand command = Command($"""
+        await using DbCommand command = Command(
+            $"""
             insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason) select job_key, queue, job, created_at, @reason from raftqueue_outbox where id = {row.Id};
             delete from raftqueue_outbox where id = {row.Id}
-            """);
+            """
+        );
         command.Transaction = transaction;
         command.AddParameter("@reason", row.RejectionReason!);
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);

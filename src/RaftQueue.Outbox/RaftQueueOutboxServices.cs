@@ -21,11 +21,16 @@ public static class RaftQueueOutboxServices
     /// <c>AddNpgsqlDataSource</c> or <c>AddMySqlDataSource</c>.
     /// </param>
     /// <param name="relay">Pass false if the relay runs elsewhere, for example as <c>raftqueue relay</c>.</param>
-    public static IServiceCollection AddRaftQueueOutbox(this IServiceCollection services, Func<IServiceProvider, DbDataSource>? database = null, bool relay = true)
+    public static IServiceCollection AddRaftQueueOutbox(
+        this IServiceCollection services,
+        Func<IServiceProvider, DbDataSource>? database = null,
+        bool relay = true
+    )
     {
         services.AddLogging();
         services.TryAddSingleton<JobOutbox>();
-        if (!relay) return services;
+        if (!relay)
+            return services;
         return services.AddSingleton<IHostedService>(provider =>
         {
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Outbox");

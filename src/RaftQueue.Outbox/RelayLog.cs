@@ -12,8 +12,16 @@ internal sealed class RelayLog(ILogger logger)
 
     private static readonly TimeSpan LagWarningThreshold = TimeSpan.FromSeconds(30);
     private static readonly Meter Meter = new("RaftQueue.Outbox");
-    private static readonly Gauge<double> LagGauge = Meter.CreateGauge<double>("raftqueue.outbox.lag", "s", "The age of the oldest row in the outbox.");
-    private static readonly Counter<long> FailedRows = Meter.CreateCounter<long>("raftqueue.outbox.failed", "{row}", "The number of rows that the cluster rejected.");
+    private static readonly Gauge<double> LagGauge = Meter.CreateGauge<double>(
+        "raftqueue.outbox.lag",
+        "s",
+        "The age of the oldest row in the outbox."
+    );
+    private static readonly Counter<long> FailedRows = Meter.CreateCounter<long>(
+        "raftqueue.outbox.failed",
+        "{row}",
+        "The number of rows that the cluster rejected."
+    );
 
     private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
     private bool? _isStandby;
@@ -22,20 +30,28 @@ internal sealed class RelayLog(ILogger logger)
 
     public void Standby(bool isStandby)
     {
-        if (_isStandby == isStandby) return;
+        if (_isStandby == isStandby)
+            return;
         _isStandby = isStandby;
-        logger.LogInformation("{What}", isStandby ? "Another relay is active for this outbox; this relay is on standby." : "This relay is now active for the outbox.");
+        logger.LogInformation(
+            "{What}",
+            isStandby
+                ? "Another relay is active for this outbox; this relay is on standby."
+                : "This relay is now active for the outbox."
+        );
     }
 
     /// <summary>Reports that a resource that the relay needs is unavailable.</summary>
     public void Failed(string what, string why)
     {
-        if (_failed.Add(what)) logger.LogWarning("{What} cannot be used; retrying: {Why}", what, why);
+        if (_failed.Add(what))
+            logger.LogWarning("{What} cannot be used; retrying: {Why}", what, why);
     }
 
     public void Recovered(string what)
     {
-        if (_failed.Remove(what)) logger.LogInformation("{What} can be used again.", what);
+        if (_failed.Remove(what))
+            logger.LogInformation("{What} can be used again.", what);
     }
 
     /// <summary>Records the lag. A high lag is logged again every minute while it keeps growing.</summary>
@@ -44,13 +60,16 @@ internal sealed class RelayLog(ILogger logger)
         LagGauge.Record(Math.Max(0, lag.TotalSeconds), new KeyValuePair<string, object?>("db.namespace", database));
         if (lag < LagWarningThreshold)
         {
-            if (_lag is not null) logger.LogInformation("The outbox has caught up.");
+            if (_lag is not null)
+                logger.LogInformation("The outbox has caught up.");
             _lag = null;
             return;
         }
 
-        if (_lag is not null && Environment.TickCount64 - _lagLoggedAt < RepeatIntervalMs) return;
-        if (_lag is null || lag > _lag) logger.LogWarning("The oldest row in the outbox has been waiting for {Seconds:0} s.", lag.TotalSeconds);
+        if (_lag is not null && Environment.TickCount64 - _lagLoggedAt < RepeatIntervalMs)
+            return;
+        if (_lag is null || lag > _lag)
+            logger.LogWarning("The oldest row in the outbox has been waiting for {Seconds:0} s.", lag.TotalSeconds);
         _lag = lag;
         _lagLoggedAt = Environment.TickCount64;
     }
@@ -58,6 +77,10 @@ internal sealed class RelayLog(ILogger logger)
     public void RowRejected(string database, OutboxRow row)
     {
         FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));
-        logger.LogError("A job for queue {Queue} was rejected and moved to raftqueue_outbox_failed: {Reason}", row.Queue, row.RejectionReason);
+        logger.LogError(
+            "A job for queue {Queue} was rejected and moved to raftqueue_outbox_failed: {Reason}",
+            row.Queue,
+            row.RejectionReason
+        );
     }
 }

@@ -13,11 +13,15 @@ internal sealed class RowSender(RaftQueueClient client)
     /// </summary>
     /// <param name="stop">Prevents further requests from starting.</param>
     /// <param name="abort">Cancels the wait for a response.</param>
-    public async Task<RaftQueueException?> TrySendAsync(IReadOnlyList<OutboxRow> rows, CancellationToken stop, CancellationToken abort)
+    public async Task<RaftQueueException?> TrySendAsync(
+        IReadOnlyList<OutboxRow> rows,
+        CancellationToken stop,
+        CancellationToken abort
+    )
     {
         try
         {
-            for (int i = 0; i < rows.Count && !stop.IsCancellationRequested;)
+            for (int i = 0; i < rows.Count && !stop.IsCancellationRequested; )
             {
                 // A row with its own unique option is deduplicated by an idempotency key, so a retry must be an identical
                 // request. Such a row is sent alone.
@@ -41,13 +45,17 @@ internal sealed class RowSender(RaftQueueClient client)
             try
             {
                 string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
-                await client.EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken).ConfigureAwait(false);
-                foreach (OutboxRow row in rows) row.IsEnqueued = true;
+                await client
+                    .EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken)
+                    .ConfigureAwait(false);
+                foreach (OutboxRow row in rows)
+                    row.IsEnqueued = true;
                 return;
             }
             catch (RaftQueueException rejection) when (IsPermanent(rejection) || (rejection.Status == 429 && rows.Length > 1))
             {
-                if (IsPermanent(rejection)) MarkRejectedRows(rows, rejection);
+                if (IsPermanent(rejection))
+                    MarkRejectedRows(rows, rejection);
                 OutboxRow[] others = [.. rows.Where(row => row.RejectionReason is null)];
                 if (others.Length == rows.Length)
                 {
@@ -67,18 +75,30 @@ internal sealed class RowSender(RaftQueueClient client)
     /// condition.
     /// </summary>
     private static bool IsPermanent(RaftQueueException rejection) =>
-        rejection.Code is "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict";
+        rejection.Code
+            is "invalid_request"
+                or "payload_too_large"
+                or "job_not_found"
+                or "unique_conflict"
+                or "idempotency_conflict";
 
     private static void MarkRejectedRows(OutboxRow[] rows, RaftQueueException rejection)
     {
         foreach (RequestError error in rejection.Errors)
         {
             string[] segments = error.Pointer.Split('/', 4); // /jobs/3/delayMs
-            if (segments.Length < 3 || segments[1] != "jobs" || !int.TryParse(segments[2], NumberStyles.None, CultureInfo.InvariantCulture, out int i) || i >= rows.Length) continue;
+            if (
+                segments.Length < 3
+                || segments[1] != "jobs"
+                || !int.TryParse(segments[2], NumberStyles.None, CultureInfo.InvariantCulture, out int i)
+                || i >= rows.Length
+            )
+                continue;
             rows[i].RejectionReason ??= segments.Length == 4 ? $"{segments[3]}: {error.Detail}" : error.Detail;
         }
 
-        if (rows.Length == 1) rows[0].RejectionReason ??= rejection.Message;
+        if (rows.Length == 1)
+            rows[0].RejectionReason ??= rejection.Message;
     }
 
     private static byte[] ToBatch(OutboxRow[] rows)
@@ -87,7 +107,8 @@ internal sealed class RowSender(RaftQueueClient client)
         batch.Write("""{"jobs":["""u8);
         for (int i = 0; i < rows.Length; i++)
         {
-            if (i > 0) batch.WriteByte((byte)',');
+            if (i > 0)
+                batch.WriteByte((byte)',');
             batch.Write(rows[i].Json);
         }
 

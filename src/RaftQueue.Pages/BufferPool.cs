@@ -23,9 +23,9 @@ internal sealed unsafe class BufferPool : IDisposable
     private int _chunkCount;
     private readonly FrameChain _free = new();
     private readonly FrameChain _surplus = new(); // free frames above the limit, reused only if no other frame is free
-    private ushort[] _surplusPerChunk = [];             // how many of those frames each chunk has
+    private ushort[] _surplusPerChunk = []; // how many of those frames each chunk has
     private uint _frameLimit = uint.MaxValue;
-    private uint _decommitted;         // frames above the limit whose memory was returned to the OS
+    private uint _decommitted; // frames above the limit whose memory was returned to the OS
     private bool _freeMayHaveSurplus; // whether _free may contain frames above the limit
     private uint _unused;
 
@@ -64,12 +64,15 @@ internal sealed unsafe class BufferPool : IDisposable
         while (_free.Count > 0)
         {
             uint frame = _free.Take();
-            if (!IsSurplus(frame)) return frame;
+            if (!IsSurplus(frame))
+                return frame;
             SetAside(frame);
         }
 
-        if (_surplus.Count > 0) return TakeSurplus();
-        if (IsExhausted) Grow();
+        if (_surplus.Count > 0)
+            return TakeSurplus();
+        if (IsExhausted)
+            Grow();
         return _unused++;
     }
 
@@ -81,7 +84,8 @@ internal sealed unsafe class BufferPool : IDisposable
     public void LowerLimit(uint frames)
     {
         uint limit = (frames + FrameInChunkMask) & ~FrameInChunkMask;
-        if (limit >= _frameLimit) return;
+        if (limit >= _frameLimit)
+            return;
         _frameLimit = limit;
         _freeMayHaveSurplus = true;
         SetAsideFree();
@@ -96,14 +100,17 @@ internal sealed unsafe class BufferPool : IDisposable
     /// </summary>
     public void SetAsideFree()
     {
-        if (!_freeMayHaveSurplus || _frameLimit >= _unused) return;
+        if (!_freeMayHaveSurplus || _frameLimit >= _unused)
+            return;
         _freeMayHaveSurplus = false;
         var rest = new FrameChain();
         while (_free.Count > 0)
         {
             uint frame = _free.Take();
-            if (IsSurplus(frame)) SetAside(frame);
-            else rest.Add(frame);
+            if (IsSurplus(frame))
+                SetAside(frame);
+            else
+                rest.Add(frame);
         }
 
         _free.TakeAll(rest);
@@ -113,8 +120,10 @@ internal sealed unsafe class BufferPool : IDisposable
     public void Return(uint frame)
     {
         Invariant.That(frame < _unused, "a returned frame was taken from this pool");
-        if (IsSurplus(frame)) SetAside(frame);
-        else _free.Add(frame);
+        if (IsSurplus(frame))
+            SetAside(frame);
+        else
+            _free.Add(frame);
     }
 
     /// <summary>Returns all frames of the chain in constant time.</summary>
@@ -134,8 +143,10 @@ internal sealed unsafe class BufferPool : IDisposable
     {
         _surplus.Add(frame);
         uint chunk = frame >> FramesPerChunkShift;
-        if (chunk >= (uint)_surplusPerChunk.Length) Array.Resize(ref _surplusPerChunk, _chunks.Length);
-        if (++_surplusPerChunk[chunk] < FramesIn(chunk)) return;
+        if (chunk >= (uint)_surplusPerChunk.Length)
+            Array.Resize(ref _surplusPerChunk, _chunks.Length);
+        if (++_surplusPerChunk[chunk] < FramesIn(chunk))
+            return;
         LargePages.Decommit((void*)_chunks[chunk]);
         _decommitted += FramesIn(chunk);
     }
@@ -144,7 +155,8 @@ internal sealed unsafe class BufferPool : IDisposable
     {
         uint frame = _surplus.Take();
         uint chunk = frame >> FramesPerChunkShift;
-        if (_surplusPerChunk[chunk]-- == FramesIn(chunk)) _decommitted -= FramesIn(chunk);
+        if (_surplusPerChunk[chunk]-- == FramesIn(chunk))
+            _decommitted -= FramesIn(chunk);
         return frame;
     }
 
@@ -163,13 +175,15 @@ internal sealed unsafe class BufferPool : IDisposable
         }
 
         void* chunk = NativeMemory.AlignedAlloc(LargePages.Size, LargePages.Size);
-        if (_chunkCount >= SmallChunks) LargePages.Request(chunk);
+        if (_chunkCount >= SmallChunks)
+            LargePages.Request(chunk);
         _chunks[_chunkCount++] = (nint)chunk;
     }
 
     private void Release()
     {
-        for (int i = 0; i < _chunkCount; i++) NativeMemory.AlignedFree((void*)_chunks[i]);
+        for (int i = 0; i < _chunkCount; i++)
+            NativeMemory.AlignedFree((void*)_chunks[i]);
         _chunks = [];
         _chunkCount = 0;
         _unused = 0;

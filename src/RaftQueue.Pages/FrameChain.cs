@@ -49,9 +49,12 @@ internal sealed class FrameChain
     /// <summary>Moves all frames of <paramref name="other"/> to the end of this chain.</summary>
     public void TakeAll(FrameChain other)
     {
-        if (other._first is null) return;
-        if (_last is null) _first = other._first;
-        else _last.Next = other._first;
+        if (other._first is null)
+            return;
+        if (_last is null)
+            _first = other._first;
+        else
+            _last.Next = other._first;
         _last = other._last;
         Count += other.Count;
         (other._first, other._last, other.Count) = (null, null, 0);

@@ -25,7 +25,8 @@ public sealed class FrozenPages
         (PageSet Changed, PageSet Freed, PageLocations Places) changes,
         (PageEntries Entries, BufferPool Pool) memory,
         (CheckpointFile? File, StoreSlots? Slots, TableNode? Table) evictedTo,
-        int allocated)
+        int allocated
+    )
     {
         Info = info;
         (Changed, Freed, Locations) = changes;
@@ -48,7 +49,8 @@ public sealed class FrozenPages
     {
         get
         {
-            lock (Gate) return Changed.Count - Locations.Count;
+            lock (Gate)
+                return Changed.Count - Locations.Count;
         }
     }
 
@@ -96,8 +98,10 @@ public sealed class FrozenPages
     /// </summary>
     internal void ReturnCopied()
     {
-        if (_copied.Count == 0) return; // a frame missed by this unlocked check is returned by the next call
-        lock (Gate) _pool.Return(_copied);
+        if (_copied.Count == 0)
+            return; // a frame missed by this unlocked check is returned by the next call
+        lock (Gate)
+            _pool.Return(_copied);
     }
 
     /// <summary>Detaches the handed-over frames that the writer of an aborted checkpoint did not copy.</summary>
@@ -133,8 +137,7 @@ public sealed class FrozenPages
     /// <summary>
     /// Returns whether the writer will still read the page from a handed-over frame. The caller must hold <see cref="Gate"/>.
     /// </summary>
-    internal bool NeedsHandedOverFrameOf(uint page) =>
-        _state == FrozenState.Open && HandedOver.Contains(page);
+    internal bool NeedsHandedOverFrameOf(uint page) => _state == FrozenState.Open && HandedOver.Contains(page);
 
     /// <summary>Returns the first changed or freed page at or above <paramref name="from"/>.</summary>
     internal uint? NextFrom(uint from, out bool isFreed)
@@ -148,7 +151,8 @@ public sealed class FrozenPages
     /// <summary>Returns the page's location in the file, or an empty entry if it has none yet.</summary>
     internal TableEntry LocationOf(uint page)
     {
-        lock (Gate) return Locations[page];
+        lock (Gate)
+            return Locations[page];
     }
 
     /// <summary>
@@ -189,13 +193,15 @@ public sealed class FrozenPages
     /// <summary>Advances the writer past a page that needs no copy.</summary>
     internal void Skip(uint page)
     {
-        lock (Gate) Volatile.Write(ref _copiedThrough, page);
+        lock (Gate)
+            Volatile.Write(ref _copiedThrough, page);
     }
 
     /// <summary>Records that these pages are now in the file, so that they may be evicted.</summary>
     internal void Publish(List<(uint Page, TableEntry Place)> pages)
     {
-        if (File is null) return;
+        if (File is null)
+            return;
         lock (Gate)
         {
             foreach ((uint page, TableEntry location) in pages)

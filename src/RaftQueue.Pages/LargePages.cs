@@ -15,13 +15,14 @@ internal static unsafe partial class LargePages
     /// </summary>
     public const int Size = 2 * 1024 * 1024;
 
-    private const int AdviceNotNeeded = 4;   // MADV_DONTNEED
+    private const int AdviceNotNeeded = 4; // MADV_DONTNEED
     private const int AdviceLargePages = 14; // MADV_HUGEPAGE
 
     /// <summary>Requests a huge page for an aligned region of <see cref="Size"/> bytes. A denied request has no effect.</summary>
     public static void Request(void* memory)
     {
-        if (Platform.IsLinux) _ = Advise(memory, Size, AdviceLargePages);
+        if (Platform.IsLinux)
+            _ = Advise(memory, Size, AdviceLargePages);
     }
 
     /// <summary>
@@ -29,7 +30,8 @@ internal static unsafe partial class LargePages
     /// </summary>
     public static void Decommit(void* memory)
     {
-        if (Platform.IsLinux) _ = Advise(memory, Size, AdviceNotNeeded);
+        if (Platform.IsLinux)
+            _ = Advise(memory, Size, AdviceNotNeeded);
     }
 
     [SupportedOSPlatform("linux")]

@@ -15,5 +15,13 @@ namespace RaftQueue.Pages;
 /// </param>
 /// <param name="LongestEvictionMicroseconds">The longest time that a page access waited for other pages to be evicted.</param>
 public readonly record struct PageCounters(
-    long AllocatedPages, long ResidentPages, long DirtyPages, long ColdReads, long Prefetches, long Evictions, long EvictionWrites,
-    long EvictionWaits, long LongestEvictionMicroseconds);
+    long AllocatedPages,
+    long ResidentPages,
+    long DirtyPages,
+    long ColdReads,
+    long Prefetches,
+    long Evictions,
+    long EvictionWrites,
+    long EvictionWaits,
+    long LongestEvictionMicroseconds
+);

@@ -60,7 +60,8 @@ internal sealed unsafe class PageEntries : IDisposable
     public void Grow(uint count)
     {
         uint capacity = Math.Max(1024, Capacity);
-        while (capacity < count) capacity += Math.Min(capacity, MaxGrowth);
+        while (capacity < count)
+            capacity += Math.Min(capacity, MaxGrowth);
         Pointer = (ulong*)NativeMemory.Realloc(Pointer, (nuint)capacity * sizeof(ulong));
         NativeMemory.Clear(Pointer + Capacity, (nuint)(capacity - Capacity) * sizeof(ulong));
         Capacity = capacity;

@@ -10,7 +10,7 @@ internal sealed class PageFrames
     private const int BlockPages = 1 << BlockShift;
 
     private uint[]?[] _blocks = []; // the frame number plus one, or 0 for none
-    private uint _takenThrough;     // all blocks below this index are empty
+    private uint _takenThrough; // all blocks below this index are empty
 
     public int Count { get; private set; }
 
@@ -28,7 +28,8 @@ internal sealed class PageFrames
     public void Add(uint page, uint frame)
     {
         uint block = page >> BlockShift;
-        if (block >= (uint)_blocks.Length) Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 2));
+        if (block >= (uint)_blocks.Length)
+            Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 2));
         (_blocks[block] ??= new uint[BlockPages])[page & (BlockPages - 1)] = frame + 1;
         Count++;
     }
@@ -36,7 +37,8 @@ internal sealed class PageFrames
     /// <summary>Removes a page. Returns false if it was not in the map.</summary>
     public bool Remove(uint page)
     {
-        if (!Contains(page)) return false;
+        if (!Contains(page))
+            return false;
         _blocks[page >> BlockShift]![page & (BlockPages - 1)] = 0;
         Count--;
         return true;
@@ -50,10 +52,12 @@ internal sealed class PageFrames
     {
         for (int seen = 0; Count > 0 && seen < atLeast && into.Count < atLeast; seen += BlockPages)
         {
-            if (_blocks[_takenThrough++] is not { } frames) continue;
+            if (_blocks[_takenThrough++] is not { } frames)
+                continue;
             foreach (uint held in frames)
             {
-                if (held == 0) continue;
+                if (held == 0)
+                    continue;
                 into.Add(held - 1);
                 Count--;
             }

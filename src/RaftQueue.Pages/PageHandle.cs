@@ -60,7 +60,8 @@ public unsafe ref struct PageHandle
     public void Dispose()
     {
         PageStore? store = _store;
-        if (store is null) return;
+        if (store is null)
+            return;
         _store = null;
         store.Unpin(_page, _intent, _check);
     }

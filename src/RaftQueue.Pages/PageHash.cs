@@ -23,7 +23,10 @@ internal static class PageHash
     /// <summary>Returns the nonzero hash of little-endian words, whose number must be a multiple of four.</summary>
     public static ulong Of(ReadOnlySpan<ulong> words, ulong seed)
     {
-        ulong a = seed + First, b = seed ^ Second, c = seed - First, d = ~seed;
+        ulong a = seed + First,
+            b = seed ^ Second,
+            c = seed - First,
+            d = ~seed;
         for (int i = 0; i + 3 < words.Length; i += 4)
         {
             a = Step(a, words[i]);

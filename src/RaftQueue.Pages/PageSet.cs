@@ -24,16 +24,19 @@ internal sealed class PageSet
     public bool Add(uint value)
     {
         Invariant.That(value < 1u << (6 * LevelCount), "a page number is below the maximum store size");
-        if (Contains(value)) return false;
+        if (Contains(value))
+            return false;
         Count++;
         for (int level = 0; level < LevelCount; level++)
         {
             uint word = value >> 6;
             ref ulong[] words = ref _levels[level];
-            if (word >= (uint)words.Length) Array.Resize(ref words, (int)BitOperations.RoundUpToPowerOf2(word + 1));
+            if (word >= (uint)words.Length)
+                Array.Resize(ref words, (int)BitOperations.RoundUpToPowerOf2(word + 1));
             bool summarized = words[word] != 0;
             words[word] |= 1UL << (int)(value & 63);
-            if (summarized) break;
+            if (summarized)
+                break;
             value = word;
         }
 
@@ -43,14 +46,16 @@ internal sealed class PageSet
     /// <summary>Removes a value. Returns false if it was not in the set.</summary>
     public bool Remove(uint value)
     {
-        if (!Contains(value)) return false;
+        if (!Contains(value))
+            return false;
         Count--;
         for (int level = 0; level < LevelCount; level++)
         {
             uint word = value >> 6;
             ulong[] words = _levels[level];
             words[word] &= ~(1UL << (int)(value & 63));
-            if (words[word] != 0) break;
+            if (words[word] != 0)
+                break;
             value = word;
         }
 
@@ -64,9 +69,11 @@ internal sealed class PageSet
         for (int level = 0; level < LevelCount; level++)
         {
             uint word = value >> 6;
-            if (word >= (uint)_levels[level].Length) return null;
+            if (word >= (uint)_levels[level].Length)
+                return null;
             ulong rest = _levels[level][word] & (ulong.MaxValue << (int)(value & 63));
-            if (rest != 0) return Descend(level, (word << 6) + (uint)BitOperations.TrailingZeroCount(rest));
+            if (rest != 0)
+                return Descend(level, (word << 6) + (uint)BitOperations.TrailingZeroCount(rest));
             value = word + 1;
         }
 

@@ -10,24 +10,25 @@ namespace RaftQueue.Pages;
 // waits, one batch at a time, and memory stays bounded.
 public sealed unsafe partial class PageStore
 {
-    private const uint HandedOverFlag = 1u << 31;   // the frame was handed over to a checkpoint that has yet to copy it
+    private const uint HandedOverFlag = 1u << 31; // the frame was handed over to a checkpoint that has yet to copy it
     private const uint QueuedFlag = 1u << 30; // the frame is a victim that is being written
     private const uint OwnerPageMask = QueuedFlag - 1;
     private const int MaxBatch = 64;
     private const uint WindowFrames = 1024; // eviction picks the least used pages within a window of this size
     private const int MaxWindows = 4;
+
     // counts reach 3, so round four finds zeros, and round five finds pages used in the meantime
     private const int SweepRounds = 5;
-    private const int UnsyncedBatches = 16;  // a multiple of the amount written between two fsyncs
-    private const int PrefetchShare = 8;    // prefetching uses at most this fraction (1/n) of memory
-    private const int SpareShare = 16;      // this fraction (1/n) of memory is retained above the limit
+    private const int UnsyncedBatches = 16; // a multiple of the amount written between two fsyncs
+    private const int PrefetchShare = 8; // prefetching uses at most this fraction (1/n) of memory
+    private const int SpareShare = 16; // this fraction (1/n) of memory is retained above the limit
 
     /// <summary>The maximum number of pages that are prefetched before the first of them is pinned.</summary>
     public const int MaxPrefetchedPages = 256;
 
     private readonly List<uint> _victims = []; // frames to be written
     private WriteBehindBatch? _ownBatch;
-    private uint[] _owners = new uint[1024];   // per frame: its page and the flags above, or 0 if the frame is free
+    private uint[] _owners = new uint[1024]; // per frame: its page and the flags above, or 0 if the frame is free
     private ulong _step = 1UL << PageEntries.StepShift;
     private uint _hand;
     private int _limit = int.MaxValue;
@@ -59,8 +60,8 @@ public sealed unsafe partial class PageStore
     public bool IsShortOfSpace { get; private set; }
 
     /// <summary>
-    /// See <see cref="CheckpointFile.NeedsMaintenance"/>. It applies only once pages have been evicted to the file, or if the file is
-    /// low on space.
+    /// See <see cref="CheckpointFile.NeedsMaintenance"/>. It applies only once pages have been evicted to the file, or if the
+    /// file is low on space.
     /// </summary>
     public bool NeedsMaintenance => _file is { NeedsMaintenance: true } file && (_evictionWrites > 0 || file.IsLowOnSpace);
 
@@ -69,7 +70,17 @@ public sealed unsafe partial class PageStore
 
     /// <summary>The store's current statistics.</summary>
     public PageCounters Counters =>
-        new(AllocatedPages, _pool.Taken, DirtyPages, _coldReads, _prefetches, _evictions, _evictionWrites, _evictionWaits, _longestEviction);
+        new(
+            AllocatedPages,
+            _pool.Taken,
+            DirtyPages,
+            _coldReads,
+            _prefetches,
+            _evictions,
+            _evictionWrites,
+            _evictionWaits,
+            _longestEviction
+        );
 
     /// <summary>
     /// The memory that the state's owner uses outside of pages. It is subtracted from the memory available for pages.
@@ -99,8 +110,10 @@ public sealed unsafe partial class PageStore
     /// <summary>Tries again to get under the memory limit after the disk was full.</summary>
     public void RetryEviction()
     {
-        if (_pool.Taken >= _limit) EvictBatch();
-        else IsShortOfSpace = _writeBehindFailed = false;
+        if (_pool.Taken >= _limit)
+            EvictBatch();
+        else
+            IsShortOfSpace = _writeBehindFailed = false;
     }
 
     /// <summary>See <see cref="CheckpointFile.Maintain"/>. Safe to call from any thread.</summary>
@@ -108,7 +121,8 @@ public sealed unsafe partial class PageStore
 
     private ulong CountUse(ulong entry)
     {
-        if ((entry & PageEntries.UseMask) != PageEntries.UseMask) entry += PageEntries.UseOne;
+        if ((entry & PageEntries.UseMask) != PageEntries.UseMask)
+            entry += PageEntries.UseOne;
         return (entry & ~PageEntries.StepMask) | _step;
     }
 
@@ -117,10 +131,12 @@ public sealed unsafe partial class PageStore
     /// </summary>
     private void SetLimit()
     {
-        if (_options.MaxResidentPages == 0) return;
+        if (_options.MaxResidentPages == 0)
+            return;
         long table = (long)_capacity * (TableBytesPerPage + MapBytesPerPage) / PageSize;
         int limit = (int)Math.Max(MinResidentPages, _options.MaxResidentPages - table - (ExternalBytes / PageSize));
-        if (limit == _limit) return;
+        if (limit == _limit)
+            return;
         _limit = limit;
         _pool.LowerLimit((uint)(_limit + (_limit / SpareShare) + MinResidentPages));
         ConfigureWriteBehind();
@@ -128,9 +144,11 @@ public sealed unsafe partial class PageStore
 
     private uint TakeFrame()
     {
-        if (_pool.Taken >= Math.Min(_writeBehindThreshold, _limit)) EnsureFreeFrame();
+        if (_pool.Taken >= Math.Min(_writeBehindThreshold, _limit))
+            EnsureFreeFrame();
         uint frame = _pool.Take();
-        if (frame >= (uint)_owners.Length) Array.Resize(ref _owners, _owners.Length * 2);
+        if (frame >= (uint)_owners.Length)
+            Array.Resize(ref _owners, _owners.Length * 2);
         _owners[frame] = 0; // a frame returned by a checkpoint still names its old page
         return frame;
     }
@@ -138,9 +156,12 @@ public sealed unsafe partial class PageStore
     private void EnsureFreeFrame()
     {
         _frozen?.ReturnCopied();
-        if (_pool.Taken < Math.Min(_writeBehindThreshold, _limit)) return;
-        if (_pool.Taken >= _writeBehindThreshold) ReplenishReserve();
-        if (_pool.Taken >= _limit) EvictOrThrow();
+        if (_pool.Taken < Math.Min(_writeBehindThreshold, _limit))
+            return;
+        if (_pool.Taken >= _writeBehindThreshold)
+            ReplenishReserve();
+        if (_pool.Taken >= _limit)
+            EvictOrThrow();
     }
 
     private void ReleaseFrame(uint frame)
@@ -153,7 +174,8 @@ public sealed unsafe partial class PageStore
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ulong ReadIntoMemory(uint page)
     {
-        if ((_entry[page] & PageEntries.Allocated) == 0) NoSuchPage(new PageNumber(page));
+        if ((_entry[page] & PageEntries.Allocated) == 0)
+            NoSuchPage(new PageNumber(page));
         uint frame = TakeFrame();
         try
         {
@@ -188,12 +210,14 @@ public sealed unsafe partial class PageStore
         // Each entry or table lookup is a CPU cache miss. Doing the independent lookups first lets those misses overlap.
         foreach (PageNumber page in pages)
         {
-            if (IsCold(page.Value)) LocationOf(page.Value);
+            if (IsCold(page.Value))
+                LocationOf(page.Value);
         }
 
         foreach (PageNumber page in pages)
         {
-            if (IsCold(page.Value)) Fetch(page.Value);
+            if (IsCold(page.Value))
+                Fetch(page.Value);
         }
     }
 
@@ -226,9 +250,14 @@ public sealed unsafe partial class PageStore
     private TableEntry LocationOf(uint page)
     {
         TableEntry location;
-        if (_dirty.Contains(page)) location = _saved[page];
-        else if (_frozen is { } frozen && frozen.Changed.Contains(page)) location = frozen.LocationOf(page);
-        else location = _baseTable?.Child((int)(page >> 16))?.Child((int)(page >> 8) & 0xFF) is { } leaf ? leaf[(int)page & 0xFF] : default;
+        if (_dirty.Contains(page))
+            location = _saved[page];
+        else if (_frozen is { } frozen && frozen.Changed.Contains(page))
+            location = frozen.LocationOf(page);
+        else
+            location = _baseTable?.Child((int)(page >> 16))?.Child((int)(page >> 8) & 0xFF) is { } leaf
+                ? leaf[(int)page & 0xFF]
+                : default;
         Invariant.That(!location.IsEmpty, "a page is in memory or in the file");
         return location;
     }
@@ -249,9 +278,11 @@ public sealed unsafe partial class PageStore
     private void EvictOrThrow()
     {
         EvictBatch();
-        if (_pool.Taken < (long)_limit + _options.OvershootPages) return;
+        if (_pool.Taken < (long)_limit + _options.OvershootPages)
+            return;
         throw new StateSpaceException(
-            $"{_pool.Taken} state pages are in memory, the limit is {_limit}, and the disk is too full to evict any");
+            $"{_pool.Taken} state pages are in memory, the limit is {_limit}, and the disk is too full to evict any"
+        );
     }
 
     private void EvictBatch()
@@ -261,10 +292,12 @@ public sealed unsafe partial class PageStore
         if (_pool.Taken >= _limit)
         {
             FindVictims((int)Math.Clamp(Math.Max(_limit / 32, _pool.Taken - _limit + 1), 1, MaxBatch), MaxWindows);
-            if (_victims.Count > 0) WriteVictims();
+            if (_victims.Count > 0)
+                WriteVictims();
         }
 
-        if (_options.Microseconds is { } clock) _longestEviction = Math.Max(_longestEviction, clock() - begin);
+        if (_options.Microseconds is { } clock)
+            _longestEviction = Math.Max(_longestEviction, clock() - begin);
     }
 
     /// <summary>
@@ -275,7 +308,8 @@ public sealed unsafe partial class PageStore
     {
         int freed = 0;
         _visits = 0;
-        for (int i = 0; i < windows && freed + _victims.Count < wanted; i++) freed += Sweep(wanted - freed);
+        for (int i = 0; i < windows && freed + _victims.Count < wanted; i++)
+            freed += Sweep(wanted - freed);
         _maxVisits = Math.Max(_maxVisits, _visits);
     }
 
@@ -294,10 +328,13 @@ public sealed unsafe partial class PageStore
             _hand = begin;
             for (uint i = Math.Min(frames, WindowFrames); i > 0; i--)
             {
-                if (freed + _victims.Count >= wanted) return freed;
+                if (freed + _victims.Count >= wanted)
+                    return freed;
                 _visits++;
-                if (++_hand >= frames) BeginRound();
-                if (_owners[_hand] != 0 && TryDrop(_hand)) freed++;
+                if (++_hand >= frames)
+                    BeginRound();
+                if (_owners[_hand] != 0 && TryDrop(_hand))
+                    freed++;
             }
         }
 
@@ -316,7 +353,8 @@ public sealed unsafe partial class PageStore
     private bool TryDrop(uint frame)
     {
         uint owner = _owners[frame];
-        if ((owner & QueuedFlag) != 0) return false;
+        if ((owner & QueuedFlag) != 0)
+            return false;
         uint page = owner & OwnerPageMask;
         if ((owner & HandedOverFlag) != 0)
         {
@@ -325,24 +363,29 @@ public sealed unsafe partial class PageStore
         }
 
         ulong entry = _entry[page];
-        if ((entry & PageEntries.Pins) != 0) return false;
+        if ((entry & PageEntries.Pins) != 0)
+            return false;
         if ((entry & PageEntries.UseMask) != 0 && !_pool.IsSurplus(frame))
         {
             _entry[page] = entry - PageEntries.UseOne;
             return false;
         }
 
-        if ((entry & PageEntries.BatchTagMask) != 0) return false; // the page is already being written
+        if ((entry & PageEntries.BatchTagMask) != 0)
+            return false; // the page is already being written
         if (_dirty.Contains(page))
         {
-            if ((entry & PageEntries.Saved) == 0) return Queue(frame);
+            if ((entry & PageEntries.Saved) == 0)
+                return Queue(frame);
         }
         else if (_frozen is { } frozen && frozen.Changed.Contains(page))
         {
             lock (frozen.Gate)
             {
-                if (frozen.NeedsFrameOf(page)) return Queue(frame);
-                if (frozen.Locations[page].IsEmpty) return false; // the writer has copied the page and will write it soon
+                if (frozen.NeedsFrameOf(page))
+                    return Queue(frame);
+                if (frozen.Locations[page].IsEmpty)
+                    return false; // the writer has copied the page and will write it soon
             }
         }
 
@@ -355,11 +398,13 @@ public sealed unsafe partial class PageStore
     /// </summary>
     private void QueueHandedOver(uint frame, uint page)
     {
-        if (_frozen is not { State: FrozenState.Open } frozen) return; // the frame is about to be released
+        if (_frozen is not { State: FrozenState.Open } frozen)
+            return; // the frame is about to be released
         lock (frozen.Gate)
         {
             // If the frame is not listed, it has been copied and is free, or soon will be.
-            if (!frozen.HandedOver.TryGet(page, out uint left) || left != frame) return;
+            if (!frozen.HandedOver.TryGet(page, out uint left) || left != frame)
+                return;
         }
 
         Queue(frame);
@@ -382,7 +427,8 @@ public sealed unsafe partial class PageStore
     /// <summary>Writes the victims synchronously on this loop and frees their frames.</summary>
     private void WriteVictims()
     {
-        if (_wakeWriter is not null) _evictionWaits++;
+        if (_wakeWriter is not null)
+            _evictionWaits++;
         WriteBehindBatch batch = _ownBatch ??= new WriteBehindBatch(tag: 0, MaxBatch);
         Fill(batch);
         SyncIfBacklogged();

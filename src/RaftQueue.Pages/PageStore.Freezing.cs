@@ -6,12 +6,12 @@ namespace RaftQueue.Pages;
 // Copy-on-write: tracks which pages have changed and which frames a checkpoint in progress still reads.
 public sealed unsafe partial class PageStore
 {
-    private PageSet _dirty = new();  // allocated pages that changed since the last freeze
-    private PageSet _freed = new();  // pages that were freed since the last freeze and not reallocated
+    private PageSet _dirty = new(); // allocated pages that changed since the last freeze
+    private PageSet _freed = new(); // pages that were freed since the last freeze and not reallocated
     private PageLocations _saved = new(); // file locations of dirty pages that were written and have not changed since
-    private TableNode? _baseTable;   // file locations of all other pages
+    private TableNode? _baseTable; // file locations of all other pages
     private FrozenPages? _frozen;
-    private uint _rolledBackThrough;         // after an aborted checkpoint, pages below this number are dirty again
+    private uint _rolledBackThrough; // after an aborted checkpoint, pages below this number are dirty again
     private readonly Queue<PageFrames> _abandonedFrames = new(); // frames from aborted checkpoints that must be released
     private readonly List<uint> _releasing = [];
 
@@ -38,10 +38,16 @@ public sealed unsafe partial class PageStore
     {
         Invariant.That(_pins == 0, "no page is pinned across a freeze");
         Invariant.That(info.Membership.Length <= CheckpointInfo.MaxMembershipBytes, "the membership fits in the superblock");
-        while (_frozen is { State: not FrozenState.Open }) CleanUpStep();
+        while (_frozen is { State: not FrozenState.Open })
+            CleanUpStep();
         Invariant.That(_frozen is null, "only one checkpoint is written at a time");
         _frozen = new FrozenPages(
-            info, (_dirty, _freed, _saved), (_entries, _pool), (_file, _slots, _baseTable), (int)AllocatedPages);
+            info,
+            (_dirty, _freed, _saved),
+            (_entries, _pool),
+            (_file, _slots, _baseTable),
+            (int)AllocatedPages
+        );
         _dirty = new PageSet();
         _freed = new PageSet();
         _saved = new PageLocations();
@@ -61,7 +67,8 @@ public sealed unsafe partial class PageStore
         {
             lock (frozen.Gate)
             {
-                if (TryHandOver(frozen, page, frame)) return;
+                if (TryHandOver(frozen, page, frame))
+                    return;
             }
         }
 
@@ -71,7 +78,8 @@ public sealed unsafe partial class PageStore
     /// <summary>Hands the frame over to the checkpoint if the checkpoint still needs it. The caller must hold the gate.</summary>
     private bool TryHandOver(FrozenPages frozen, uint page, uint frame)
     {
-        if (!frozen.NeedsFrameOf(page)) return false;
+        if (!frozen.NeedsFrameOf(page))
+            return false;
         frozen.HandedOver.Add(page, frame);
         _owners[frame] = page | HandedOverFlag;
         return true;
@@ -100,7 +108,8 @@ public sealed unsafe partial class PageStore
             }
         }
 
-        if (!left) ReleaseFrame(frame);
+        if (!left)
+            ReleaseFrame(frame);
         _entry[page] = entry;
         return entry;
     }
@@ -116,11 +125,13 @@ public sealed unsafe partial class PageStore
     public bool CleanUpStep()
     {
         ReleaseSome();
-        if (_frozen is not { } frozen) return _abandonedFrames.Count > 0;
+        if (_frozen is not { } frozen)
+            return _abandonedFrames.Count > 0;
         // read the state first, so that all frames copied by a finished checkpoint are visible below
         FrozenState state = frozen.State;
         frozen.ReturnCopied();
-        if (state == FrozenState.Open) return _abandonedFrames.Count > 0;
+        if (state == FrozenState.Open)
+            return _abandonedFrames.Count > 0;
         if (state == FrozenState.Committed)
         {
             Invariant.That(frozen.HandedOver.Count == 0, "a committed checkpoint has copied all handed-over frames");
@@ -130,7 +141,8 @@ public sealed unsafe partial class PageStore
         }
         else
         {
-            if (frozen.HandedOver.Count > 0) _abandonedFrames.Enqueue(frozen.TakeHandedOver());
+            if (frozen.HandedOver.Count > 0)
+                _abandonedFrames.Enqueue(frozen.TakeHandedOver());
             if (!RollBackSome(frozen))
             {
                 _frozen = null;
@@ -144,11 +156,14 @@ public sealed unsafe partial class PageStore
     /// <summary>Releases a bounded number of the frames left by aborted checkpoints.</summary>
     private void ReleaseSome()
     {
-        if (!_abandonedFrames.TryPeek(out PageFrames? left)) return;
+        if (!_abandonedFrames.TryPeek(out PageFrames? left))
+            return;
         _releasing.Clear();
         left.TakeSome(_options.StepPages, _releasing);
-        foreach (uint frame in _releasing) ReleaseFrame(frame);
-        if (left.Count == 0) _abandonedFrames.Dequeue();
+        foreach (uint frame in _releasing)
+            ReleaseFrame(frame);
+        if (left.Count == 0)
+            _abandonedFrames.Dequeue();
     }
 
     /// <summary>
@@ -159,9 +174,12 @@ public sealed unsafe partial class PageStore
     {
         for (int i = 0; i < _options.StepPages; i++)
         {
-            if (frozen.NextFrom(_rolledBackThrough, out bool isFreed) is not { } page) return false;
-            if (!isFreed) RollBack(frozen, page);
-            else if (!_dirty.Contains(page)) _freed.Add(page);
+            if (frozen.NextFrom(_rolledBackThrough, out bool isFreed) is not { } page)
+                return false;
+            if (!isFreed)
+                RollBack(frozen, page);
+            else if (!_dirty.Contains(page))
+                _freed.Add(page);
             _rolledBackThrough = page + 1;
         }
 
@@ -173,12 +191,14 @@ public sealed unsafe partial class PageStore
         TableEntry location = frozen.Locations[page];
         if (_freed.Contains(page) || !_dirty.Add(page))
         {
-            if (!location.IsEmpty) _file!.Slots.Release(_slots, location.Slot, SlotUse.Frozen);
+            if (!location.IsEmpty)
+                _file!.Slots.Release(_slots, location.Slot, SlotUse.Frozen);
             return;
         }
 
         _entry[page] &= ~PageEntries.Saved;
-        if (location.IsEmpty) return;
+        if (location.IsEmpty)
+            return;
         _file!.Slots.Move(_slots!, location.Slot, SlotUse.Frozen, SlotUse.Evicted);
         _saved.Set(page, location);
         _entry[page] |= PageEntries.Saved;

@@ -26,21 +26,22 @@ public sealed unsafe partial class PageStore
     /// and audits.
     /// </summary>
     public ulong ComputeRootHash() => HashOf(TableNode.RootLevel, 0, page =>
-    {
-        using PageHandle handle = Pin(new PageNumber(page), PageIntent.Read);
-        return PageHash.OfPage(handle.Read);
-    });
+        {
+            using PageHandle handle = Pin(new PageNumber(page), PageIntent.Read);
+            return PageHash.OfPage(handle.Read);
+        });
 
     /// <summary>
     /// Like <see cref="ComputeRootHash"/>, but for pages that are not in memory it uses the stored hash, against which their next
     /// read is verified. It does no I/O and changes nothing, not even the eviction order, so it can audit a running store.
     /// </summary>
     public ulong ComputeRootHashInPlace() => HashOf(TableNode.RootLevel, 0, page =>
-    {
-        ulong entry = _entry[page];
-        if ((entry & PageEntries.Resident) == 0) return LocationOf(page).Hash;
-        return PageHash.OfPage(new ReadOnlySpan<byte>(_pool.Pointer((uint)(entry & PageEntries.FrameMask)), PageSize));
-    });
+        {
+            ulong entry = _entry[page];
+            if ((entry & PageEntries.Resident) == 0)
+                return LocationOf(page).Hash;
+            return PageHash.OfPage(new ReadOnlySpan<byte>(_pool.Pointer((uint)(entry & PageEntries.FrameMask)), PageSize));
+        });
 
     /// <summary>
     /// Returns the <see cref="TableNode.Hash"/> that this node would have, or 0 if there are no pages below it.
@@ -54,8 +55,10 @@ public sealed unsafe partial class PageStore
         for (int i = 0; i < TableNode.FanOut && (first + (uint)i) << (8 * level) < _next; i++)
         {
             uint child = first + (uint)i;
-            if (level > 0) hashes[i] = HashOf(level - 1, child, hashOfPage);
-            else if ((_entry[child] & PageEntries.Allocated) != 0) hashes[i] = hashOfPage(child);
+            if (level > 0)
+                hashes[i] = HashOf(level - 1, child, hashOfPage);
+            else if ((_entry[child] & PageEntries.Allocated) != 0)
+                hashes[i] = hashOfPage(child);
         }
 
         return hashes.IndexOfAnyExcept(0UL) < 0 ? 0 : PageHash.Of(hashes, (ulong)level + 1);
@@ -63,8 +66,10 @@ public sealed unsafe partial class PageStore
 
     private void AddLoaded(uint page)
     {
-        if (page >= _capacity) Grow(page + 1);
-        while (_next < page) _free.Add(_next++);
+        if (page >= _capacity)
+            Grow(page + 1);
+        while (_next < page)
+            _free.Add(_next++);
         _entry[page] = PageEntries.Allocated;
         _next = page + 1;
     }

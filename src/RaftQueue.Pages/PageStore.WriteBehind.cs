@@ -48,7 +48,8 @@ public sealed unsafe partial class PageStore
             bool more;
             lock (_queueGate)
             {
-                if (_disposed || !_writeQueue.TryDequeue(out batch)) return false;
+                if (_disposed || !_writeQueue.TryDequeue(out batch))
+                    return false;
                 more = _writeQueue.Count > 0;
             }
 
@@ -76,13 +77,16 @@ public sealed unsafe partial class PageStore
 
     private void ConfigureWriteBehind()
     {
-        if (_wakeWriter is null || _limit == int.MaxValue) return;
+        if (_wakeWriter is null || _limit == int.MaxValue)
+            return;
         int reserve = Math.Clamp(_limit / ReserveShare, MinReserveFrames, MaxReserveFrames);
         _writeBehindThreshold = _limit - reserve;
         _batchPages = Math.Clamp(reserve / BatchesPerReserve, 1, MaxBatch);
-        if (_idleBatches.Count + _inFlight.Count > 0) return;
+        if (_idleBatches.Count + _inFlight.Count > 0)
+            return;
         // The frame limit only decreases as tables grow, so the initial batch size is always sufficient.
-        for (int tag = WriteBehindBatches; tag > 0; tag--) _idleBatches.Push(new WriteBehindBatch(tag, _batchPages));
+        for (int tag = WriteBehindBatches; tag > 0; tag--)
+            _idleBatches.Push(new WriteBehindBatch(tag, _batchPages));
     }
 
     /// <summary>
@@ -90,7 +94,8 @@ public sealed unsafe partial class PageStore
     /// </summary>
     private void SyncIfBacklogged()
     {
-        if (_file!.Slots.UnsyncedBytes + (MaxBatch * PageSize) > (long)UnsyncedBatches * _file.Options.SyncBytes) _file.Slots.Sync();
+        if (_file!.Slots.UnsyncedBytes + (MaxBatch * PageSize) > (long)UnsyncedBatches * _file.Options.SyncBytes)
+            _file.Slots.Sync();
     }
 
     private void WriteBatch(WriteBehindBatch batch, SlotUse use)
@@ -99,7 +104,8 @@ public sealed unsafe partial class PageStore
         batch.IsFlushed = true;
         while (batch.IsFlushed && batch.AssignedCount < batch.Count)
         {
-            if (!_file!.Slots.TryTake(_slots, use, batch.Count - batch.AssignedCount, out uint first, out int count)) return;
+            if (!_file!.Slots.TryTake(_slots, use, batch.Count - batch.AssignedCount, out uint first, out int count))
+                return;
             int begin = batch.AssignedCount;
             for (uint i = 0; i < count; i++)
             {
@@ -118,16 +124,19 @@ public sealed unsafe partial class PageStore
     private void ReplenishReserve()
     {
         bool isSomeWritten = _inFlight.TryPeek(out WriteBehindBatch? first) && first.IsWritten;
-        if (!isSomeWritten && !NeedsAnotherBatch) return;
+        if (!isSomeWritten && !NeedsAnotherBatch)
+            return;
         long begin = _options.Microseconds?.Invoke() ?? 0;
         CollectWrittenBatches();
         for (int pages = 0; pages < MaxBatch && NeedsAnotherBatch; pages += _batchPages)
         {
             FindVictims(_batchPages, windows: 1);
-            if (_victims.Count > 0) Send(_idleBatches.Pop());
+            if (_victims.Count > 0)
+                Send(_idleBatches.Pop());
         }
 
-        if (_options.Microseconds is { } clock) _longestEviction = Math.Max(_longestEviction, clock() - begin);
+        if (_options.Microseconds is { } clock)
+            _longestEviction = Math.Max(_longestEviction, clock() - begin);
     }
 
     /// <summary>
@@ -141,7 +150,8 @@ public sealed unsafe partial class PageStore
         Fill(batch);
         batch.IsWritten = false;
         _inFlight.Enqueue(batch);
-        lock (_queueGate) _writeQueue.Enqueue(batch);
+        lock (_queueGate)
+            _writeQueue.Enqueue(batch);
         _wakeWriter!();
     }
 
@@ -179,9 +189,14 @@ public sealed unsafe partial class PageStore
         {
             bool isHandedOver = (batch.Owners[i] & HandedOverFlag) != 0;
             bool isAsCopied = isHandedOver ? IsStillHandedOver(batch, i) : IsUnchanged(batch, i);
-            if (i >= batch.AssignedCount) continue;
-            bool isUsed = isAsCopied && batch.IsFlushed && (isHandedOver ? TryUseHandedOverCopy(batch, i, use) : TryUseWrittenCopy(batch, i, use));
-            if (!isUsed) _file!.Slots.Release(_slots, batch.Locations[i].Slot, use);
+            if (i >= batch.AssignedCount)
+                continue;
+            bool isUsed =
+                isAsCopied
+                && batch.IsFlushed
+                && (isHandedOver ? TryUseHandedOverCopy(batch, i, use) : TryUseWrittenCopy(batch, i, use));
+            if (!isUsed)
+                _file!.Slots.Release(_slots, batch.Locations[i].Slot, use);
         }
 
         batch.Frozen = null;
@@ -191,7 +206,8 @@ public sealed unsafe partial class PageStore
     private bool IsUnchanged(WriteBehindBatch batch, int index)
     {
         ref ulong entry = ref _entry[batch.Owners[index] & OwnerPageMask];
-        if ((entry & PageEntries.BatchTagMask) != (ulong)batch.Tag << PageEntries.BatchTagShift) return false;
+        if ((entry & PageEntries.BatchTagMask) != (ulong)batch.Tag << PageEntries.BatchTagShift)
+            return false;
         entry &= ~PageEntries.BatchTagMask;
         return true;
     }
@@ -199,7 +215,8 @@ public sealed unsafe partial class PageStore
     /// <summary>Returns whether the frame is still handed over to the checkpoint in progress.</summary>
     private bool IsStillHandedOver(WriteBehindBatch batch, int index)
     {
-        if (_owners[batch.Frames[index]] != batch.Owners[index]) return false;
+        if (_owners[batch.Frames[index]] != batch.Owners[index])
+            return false;
         _owners[batch.Frames[index]] &= ~QueuedFlag;
         return ReferenceEquals(_frozen, batch.Frozen) && _frozen is { State: FrozenState.Open };
     }
@@ -215,7 +232,8 @@ public sealed unsafe partial class PageStore
         TableEntry location = batch.Locations[index];
         if (_dirty.Contains(page))
         {
-            if ((_entry[page] & PageEntries.Saved) != 0) return false;
+            if ((_entry[page] & PageEntries.Saved) != 0)
+                return false;
             _file!.Slots.Move(_slots!, location.Slot, use, SlotUse.Evicted);
             _saved.Set(page, location);
             _entry[page] |= PageEntries.Saved;
@@ -226,15 +244,18 @@ public sealed unsafe partial class PageStore
         }
 
         ulong entry = _entry[page];
-        bool isUsed = (entry & PageEntries.Pins) != 0 || ((entry & PageEntries.UseMask) != 0 && !_pool.IsSurplus(batch.Frames[index]));
-        if (!isUsed) Drop(page, batch.Frames[index]);
+        bool isUsed =
+            (entry & PageEntries.Pins) != 0 || ((entry & PageEntries.UseMask) != 0 && !_pool.IsSurplus(batch.Frames[index]));
+        if (!isUsed)
+            Drop(page, batch.Frames[index]);
         return true;
     }
 
     private bool TryUseHandedOverCopy(WriteBehindBatch batch, int index, SlotUse use)
     {
         _evictionWrites++;
-        if (!TryUseFrozenCopy(batch.Owners[index] & OwnerPageMask, batch.Locations[index], use, isHandedOver: true)) return false;
+        if (!TryUseFrozenCopy(batch.Owners[index] & OwnerPageMask, batch.Locations[index], use, isHandedOver: true))
+            return false;
         ReleaseFrame(batch.Frames[index]);
         return true;
     }
@@ -245,10 +266,12 @@ public sealed unsafe partial class PageStore
     /// </summary>
     private bool TryUseFrozenCopy(uint page, TableEntry location, SlotUse use, bool isHandedOver)
     {
-        if (_frozen is not { State: FrozenState.Open } frozen) return false;
+        if (_frozen is not { State: FrozenState.Open } frozen)
+            return false;
         lock (frozen.Gate)
         {
-            if (!(isHandedOver ? frozen.NeedsHandedOverFrameOf(page) : frozen.NeedsFrameOf(page))) return false;
+            if (!(isHandedOver ? frozen.NeedsHandedOverFrameOf(page) : frozen.NeedsFrameOf(page)))
+                return false;
             _file!.Slots.Move(_slots!, location.Slot, use, SlotUse.Frozen);
             frozen.Locations.Set(page, location);
             frozen.HandedOver.Remove(page);

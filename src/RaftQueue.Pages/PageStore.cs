@@ -26,7 +26,7 @@ public sealed unsafe partial class PageStore : IDisposable
 
     private readonly PageStoreOptions _options;
     private readonly CheckpointFile? _file; // the file to which pages are evicted and from which they are read
-    private readonly StoreSlots? _slots;    // the slots of that file that this store uses
+    private readonly StoreSlots? _slots; // the slots of that file that this store uses
     private readonly BufferPool _pool = new();
     private readonly PageEntries _entries = new();
     private readonly PageSet _free = new();
@@ -39,7 +39,10 @@ public sealed unsafe partial class PageStore : IDisposable
 
     private PageStore(PageStoreOptions options, CheckpointFile? file)
     {
-        Invariant.That(options.MaxResidentPages is 0 or >= MinResidentPages, "MaxResidentPages is 0 or at least MinResidentPages");
+        Invariant.That(
+            options.MaxResidentPages is 0 or >= MinResidentPages,
+            "MaxResidentPages is 0 or at least MinResidentPages"
+        );
         Invariant.That(options.MaxResidentPages == 0 || file is not null, "a store with bounded memory has a file to evict to");
         _options = options;
         _file = file;
@@ -91,7 +94,8 @@ public sealed unsafe partial class PageStore : IDisposable
         if (page == _next)
         {
             Invariant.That(page < MaxPages, "the caller rejects work before the page numbers are exhausted");
-            if (page >= _capacity) Grow(page + 1);
+            if (page >= _capacity)
+                Grow(page + 1);
             _next++;
         }
         else
@@ -112,16 +116,20 @@ public sealed unsafe partial class PageStore : IDisposable
     {
         uint number = page.Value;
         Invariant.That(number != PageNumber.Root.Value, "the root page is never freed");
-        if (number >= _capacity || (_entry[number] & PageEntries.Allocated) == 0) NoSuchPage(page);
+        if (number >= _capacity || (_entry[number] & PageEntries.Allocated) == 0)
+            NoSuchPage(page);
         ulong entry = _entry[number];
         Invariant.That((entry & PageEntries.Pins) == 0, "a page that is freed is not pinned");
-        if (_dirty.Remove(number) && (entry & PageEntries.Saved) != 0) DiscardSavedCopy(number);
+        if (_dirty.Remove(number) && (entry & PageEntries.Saved) != 0)
+            DiscardSavedCopy(number);
         _freed.Add(number);
-        if ((entry & PageEntries.Resident) != 0) DetachFrame(number, (uint)(entry & PageEntries.FrameMask));
+        if ((entry & PageEntries.Resident) != 0)
+            DetachFrame(number, (uint)(entry & PageEntries.FrameMask));
         _entry[number] = 0;
         _free.Add(number);
         // Shrink by a bounded amount. After a purge, later calls continue the work.
-        for (int i = 0; i < _options.StepPages && _next > 2 && _free.Remove(_next - 1); i++) _next--;
+        for (int i = 0; i < _options.StepPages && _next > 2 && _free.Remove(_next - 1); i++)
+            _next--;
     }
 
     /// <summary>
@@ -136,22 +144,26 @@ public sealed unsafe partial class PageStore : IDisposable
     public PageHandle Pin(PageNumber page, PageIntent intent)
     {
         uint number = page.Value;
-        if (number >= _capacity) NoSuchPage(page);
+        if (number >= _capacity)
+            NoSuchPage(page);
         ulong entry = _entry[number];
         if (intent == PageIntent.Read)
         {
-            if ((entry & PageEntries.Resident) == 0) entry = ReadIntoMemory(number);
+            if ((entry & PageEntries.Resident) == 0)
+                entry = ReadIntoMemory(number);
             entry += PageEntries.ReadPin;
         }
         else
         {
             const ulong FastPathMask = PageEntries.Resident | PageEntries.Saved | PageEntries.BatchTagMask | PageEntries.ReadPins;
-            if ((entry & FastPathMask) != PageEntries.Resident || !_dirty.Contains(number)) entry = MakeWritable(number);
+            if ((entry & FastPathMask) != PageEntries.Resident || !_dirty.Contains(number))
+                entry = MakeWritable(number);
             entry += PageEntries.WritePin;
             _writePins++;
         }
 
-        if (((entry ^ _step) & PageEntries.StepMask) != 0) entry = CountUse(entry);
+        if (((entry ^ _step) & PageEntries.StepMask) != 0)
+            entry = CountUse(entry);
         _entry[number] = entry;
         _pins++;
         byte* bytes = _pool.Pointer((uint)(entry & PageEntries.FrameMask));
@@ -165,7 +177,8 @@ public sealed unsafe partial class PageStore : IDisposable
         if (intent == PageIntent.Read)
         {
             _entry[page] -= PageEntries.ReadPin;
-            if (check != 0) VerifyRead(page, check);
+            if (check != 0)
+                VerifyRead(page, check);
         }
         else
         {
@@ -179,14 +192,17 @@ public sealed unsafe partial class PageStore : IDisposable
     /// </summary>
     public void Dispose()
     {
-        if (_disposed) return;
+        if (_disposed)
+            return;
         Invariant.That(_pins == 0, "no page is pinned when its store is disposed");
-        lock (_writeBehindGate) _disposed = true;
+        lock (_writeBehindGate)
+            _disposed = true;
         _capacity = 0;
         _entry = null;
         _file?.StoreClosed(_slots!);
         // An unfinished checkpoint still references the entries and the pool, so their finalizers free them.
-        if (_frozen is { State: FrozenState.Open }) return;
+        if (_frozen is { State: FrozenState.Open })
+            return;
         _entries.Dispose();
         _pool.Dispose();
     }
@@ -204,17 +220,21 @@ public sealed unsafe partial class PageStore : IDisposable
     private ulong MakeWritable(uint page)
     {
         ulong entry = _entry[page];
-        if ((entry & PageEntries.Allocated) == 0) NoSuchPage(new PageNumber(page));
+        if ((entry & PageEntries.Allocated) == 0)
+            NoSuchPage(new PageNumber(page));
         Invariant.That(
             (entry & PageEntries.ReadPins) == 0 || (entry & PageEntries.WritePins) != 0,
-            "a page with only read pins is not pinned for writing");
-        if ((entry & PageEntries.Resident) == 0) entry = ReadIntoMemory(page);
+            "a page with only read pins is not pinned for writing"
+        );
+        if ((entry & PageEntries.Resident) == 0)
+            entry = ReadIntoMemory(page);
         // Invalidate any copy that is being written behind.
         entry &= ~PageEntries.BatchTagMask;
         _entry[page] = entry;
         if (!_dirty.Add(page))
         {
-            if ((entry & PageEntries.Saved) != 0) DiscardSavedCopy(page);
+            if ((entry & PageEntries.Saved) != 0)
+                DiscardSavedCopy(page);
         }
         else if (_frozen is { State: FrozenState.Open } frozen && frozen.Changed.Contains(page))
         {
@@ -229,7 +249,8 @@ public sealed unsafe partial class PageStore : IDisposable
         if (_frozen is { State: FrozenState.Open } frozen)
         {
             // The checkpoint writer reads entries concurrently.
-            lock (frozen.Gate) _entries.Grow(count);
+            lock (frozen.Gate)
+                _entries.Grow(count);
         }
         else
         {
@@ -249,7 +270,9 @@ public sealed unsafe partial class PageStore : IDisposable
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void VerifyRead(uint page, ulong check)
     {
-        ulong now = PageHash.OfPage(new ReadOnlySpan<byte>(_pool.Pointer((uint)(_entry[page] & PageEntries.FrameMask)), PageSize));
+        ulong now = PageHash.OfPage(
+            new ReadOnlySpan<byte>(_pool.Pointer((uint)(_entry[page] & PageEntries.FrameMask)), PageSize)
+        );
         Invariant.That(check == now, "a page pinned for reading was not written");
     }
 }

@@ -45,7 +45,8 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
     public void Set(int index, TableEntry entry, TableNode? child = null)
     {
         Entries[index] = entry;
-        if (Level > 0) _children[index] = child;
+        if (Level > 0)
+            _children[index] = child;
     }
 
     /// <summary>Attaches the node that entry <paramref name="index"/> describes.</summary>
@@ -54,7 +55,8 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
     /// <summary>Returns the next used entry at or after <paramref name="index"/>, or 256 if there is none.</summary>
     public int NextUsed(int index)
     {
-        while (index < FanOut && this[index].IsEmpty) index++;
+        while (index < FanOut && this[index].IsEmpty)
+            index++;
         return index;
     }
 
@@ -62,7 +64,8 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
     public ulong Hash()
     {
         Span<ulong> hashes = stackalloc ulong[FanOut];
-        for (int i = 0; i < FanOut; i++) hashes[i] = Entries[i].Hash;
+        for (int i = 0; i < FanOut; i++)
+            hashes[i] = Entries[i].Hash;
         return PageHash.Of(hashes, (ulong)Level + 1);
     }
 

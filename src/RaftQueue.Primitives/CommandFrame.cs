@@ -66,14 +66,17 @@ public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong r
     public static bool TryTake(ref ReadOnlySpan<byte> commands, out CommandFrame frame)
     {
         frame = default;
-        if (commands.Length < HeaderSize) return false;
+        if (commands.Length < HeaderSize)
+            return false;
         int length = BinaryPrimitives.ReadInt32LittleEndian(commands);
-        if (length < 0 || length > commands.Length - HeaderSize) return false;
+        if (length < 0 || length > commands.Length - HeaderSize)
+            return false;
         frame = new CommandFrame(
             BinaryPrimitives.ReadUInt16LittleEndian(commands[4..]),
             new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(commands[8..])),
             BinaryPrimitives.ReadUInt64LittleEndian(commands[16..]),
-            commands.Slice(HeaderSize, length));
+            commands.Slice(HeaderSize, length)
+        );
         commands = commands[(HeaderSize + length)..];
         return true;
     }

@@ -29,12 +29,19 @@ public static class Crc32C
         ReadOnlySpan<byte> rest = data[(words.Length * sizeof(ulong))..];
         while (words.Length >= 3 * LaneWords)
         {
-            state = ThreeLanes(state, words[..LaneWords], words.Slice(LaneWords, LaneWords), words.Slice(2 * LaneWords, LaneWords));
+            state = ThreeLanes(
+                state,
+                words[..LaneWords],
+                words.Slice(LaneWords, LaneWords),
+                words.Slice(2 * LaneWords, LaneWords)
+            );
             words = words[(3 * LaneWords)..];
         }
 
-        foreach (ulong word in words) state = BitOperations.Crc32C(state, LittleEndian(word));
-        foreach (byte value in rest) state = BitOperations.Crc32C(state, value);
+        foreach (ulong word in words)
+            state = BitOperations.Crc32C(state, LittleEndian(word));
+        foreach (byte value in rest)
+            state = BitOperations.Crc32C(state, value);
         return ~state;
     }
 
@@ -53,7 +60,8 @@ public static class Crc32C
         return ShiftByLane(ShiftByLane(a) ^ b) ^ c;
     }
 
-    private static ulong LittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
+    private static ulong LittleEndian(ulong word) =>
+        BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
     /// <summary>Advances the CRC state over one lane of zero bytes.</summary>
     private static uint ShiftByLane(uint state)
@@ -74,10 +82,12 @@ public static class Crc32C
         for (int bit = 0; bit < 32; bit++)
         {
             uint moved = 1u << bit;
-            for (int i = 0; i < LaneWords; i++) moved = BitOperations.Crc32C(moved, 0ul);
+            for (int i = 0; i < LaneWords; i++)
+                moved = BitOperations.Crc32C(moved, 0ul);
             int from = bit / 8 * 256;
             int value = 1 << (bit % 8);
-            for (int lower = 0; lower < value; lower++) table[from + value + lower] = table[from + lower] ^ moved;
+            for (int lower = 0; lower < value; lower++)
+                table[from + value + lower] = table[from + lower] ^ moved;
         }
 
         return table;

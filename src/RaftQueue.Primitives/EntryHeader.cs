@@ -18,7 +18,8 @@ public readonly record struct EntryHeader(
     Term Term,
     LogIndex Index,
     long TimestampMs,
-    int Length)
+    int Length
+)
 {
     /// <summary>The size of the header in bytes, including the checksum.</summary>
     public const int Size = 40;
@@ -52,12 +53,15 @@ public readonly record struct EntryHeader(
     public static bool TryRead(ReadOnlySpan<byte> data, out EntryHeader header)
     {
         header = default;
-        if (data.Length < Size) return false;
+        if (data.Length < Size)
+            return false;
         var read = MemoryMarshal.Read<EntryHeader>(data);
-        bool isValid = read is { Format: CurrentFormat, CommandCount: >= 0, Term.Value: > 0, Index.Value: > 0, Length: >= 0 }
+        bool isValid =
+            read is { Format: CurrentFormat, CommandCount: >= 0, Term.Value: > 0, Index.Value: > 0, Length: >= 0 }
             && read.Length <= MaxEntryBytes - Size
             && (long)read.CommandCount * CommandFrame.HeaderSize <= read.Length;
-        if (!isValid) return false;
+        if (!isValid)
+            return false;
         header = read;
         return true;
     }
@@ -66,6 +70,5 @@ public readonly record struct EntryHeader(
     public static bool HasValidChecksum(ReadOnlySpan<byte> entry) =>
         entry.Length >= Size && BinaryPrimitives.ReadUInt32LittleEndian(entry[CrcOffset..]) == Checksum(entry);
 
-    private static uint Checksum(ReadOnlySpan<byte> entry) =>
-        Crc32C.Append(Crc32C.Compute(entry[..CrcOffset]), entry[Size..]);
+    private static uint Checksum(ReadOnlySpan<byte> entry) => Crc32C.Append(Crc32C.Compute(entry[..CrcOffset]), entry[Size..]);
 }

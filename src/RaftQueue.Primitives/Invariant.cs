@@ -15,9 +15,11 @@ public static class Invariant
         [DoesNotReturnIf(false)] bool condition,
         string description,
         [CallerFilePath] string file = "",
-        [CallerLineNumber] int line = 0)
+        [CallerLineNumber] int line = 0
+    )
     {
-        if (!condition) Broken(description, file, line);
+        if (!condition)
+            Broken(description, file, line);
     }
 
     /// <summary>Reports a violated invariant unconditionally, for code that must be unreachable.</summary>

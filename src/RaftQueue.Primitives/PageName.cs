@@ -29,5 +29,8 @@ public readonly record struct PageName(int Level, uint Number, ulong Hash)
 
     /// <summary>Whether the level, number and hash are within their valid ranges.</summary>
     public bool IsValid =>
-        Level is >= 0 and <= RootLevel && Hash != 0 && Number >> (PageBits - (FanOutBits * Level)) == 0 && (Level > 0 || Number > 0);
+        Level is >= 0 and <= RootLevel
+        && Hash != 0
+        && Number >> (PageBits - (FanOutBits * Level)) == 0
+        && (Level > 0 || Number > 0);
 }

@@ -12,5 +12,6 @@ public static class Platform
     /// Gets whether Linux-specific system calls may be used. Without them, a node is suitable only for development.
     /// </summary>
     [SupportedOSPlatformGuard("linux")]
-    public static bool IsLinux { get; } = OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(PortableVariable) is null;
+    public static bool IsLinux { get; } =
+        OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(PortableVariable) is null;
 }

@@ -23,7 +23,8 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
         while (_waiters.TryPeek(out waiter, out long at) && (at <= now || isCompleted(waiter)))
         {
             _waiters.Dequeue();
-            if (!isCompleted(waiter)) return true;
+            if (!isCompleted(waiter))
+                return true;
         }
 
         waiter = null;
@@ -35,7 +36,8 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
     /// </summary>
     public void RemoveCompleted(int open)
     {
-        if (_waiters.Count < MinCountToPrune || _waiters.Count < 4 * open) return;
+        if (_waiters.Count < MinCountToPrune || _waiters.Count < 4 * open)
+            return;
         List<(TWaiter, long)> left = [.. _waiters.UnorderedItems.Where(item => !isCompleted(item.Element))];
         _waiters.Clear();
         _waiters.EnqueueRange(left);

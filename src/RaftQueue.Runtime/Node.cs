@@ -42,7 +42,8 @@ public sealed class Node : IAsyncDisposable
     public IReadOnlyList<ShardId> Shards { get; }
 
     /// <summary>Returns the shard that holds a queue's jobs, or all shards if the name is empty.</summary>
-    public IReadOnlyList<ShardId> ShardsOf(ReadOnlySpan<byte> queue) => queue.IsEmpty ? Shards : [QueueName.ShardOf(queue, Shards.Count)];
+    public IReadOnlyList<ShardId> ShardsOf(ReadOnlySpan<byte> queue) =>
+        queue.IsEmpty ? Shards : [QueueName.ShardOf(queue, Shards.Count)];
 
     /// <summary>The node's components, exposed for tests that inspect a cluster's internals.</summary>
     internal NodeParts Parts => _parts;
@@ -54,19 +55,22 @@ public sealed class Node : IAsyncDisposable
     public Task<Exception?> Completion => _completion.Task;
 
     /// <summary>
-    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="ReadinessIndex"/>) and
-    /// has no unconfirmed state.
+    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="ReadinessIndex"/>)
+    /// and has no unconfirmed state.
     /// </summary>
     public bool IsReady
     {
         get
         {
-            if (_completion.Task.IsCompleted || _stopped is not null) return false;
+            if (_completion.Task.IsCompleted || _stopped is not null)
+                return false;
             foreach (ShardApply shard in _parts.Applies)
             {
                 ShardView view = shard.Link.View;
-                if (view.IsStateUnconfirmed || view.Leader.IsNone) return false;
-                if (shard.Link.AppliedIndex < view.ReadinessIndex || view.ReadinessIndex == LogIndex.Zero) return false;
+                if (view.IsStateUnconfirmed || view.Leader.IsNone)
+                    return false;
+                if (shard.Link.AppliedIndex < view.ReadinessIndex || view.ReadinessIndex == LogIndex.Zero)
+                    return false;
             }
 
             return true;
@@ -79,8 +83,11 @@ public sealed class Node : IAsyncDisposable
     /// </summary>
     /// <remarks>Canceling <paramref name="callerGone"/> cancels the wait but not the command.</remarks>
     public ValueTask<CommandOutcome> SubmitAsync(
-        ShardId shard, CommandType type, ReadOnlySpan<byte> body, CancellationToken callerGone = default) =>
-        new(RouterOf(shard).Submit(type, body.ToArray(), out _).WaitAsync(callerGone));
+        ShardId shard,
+        CommandType type,
+        ReadOnlySpan<byte> body,
+        CancellationToken callerGone = default
+    ) => new(RouterOf(shard).Submit(type, body.ToArray(), out _).WaitAsync(callerGone));
 
     /// <summary>
     /// Submits a command from a pooled buffer, without copying it if it is large. The buffer is empty when the call returns.
@@ -105,7 +112,12 @@ public sealed class Node : IAsyncDisposable
     /// <param name="waitMs">The maximum time to wait for capacity.</param>
     /// <param name="callerGone">Abandons the request if it is still waiting for capacity.</param>
     public async ValueTask<CommandOutcome> EnqueueAsync(
-        ShardId shard, byte[] queue, ReadOnlyMemory<byte> body, long waitMs, CancellationToken callerGone)
+        ShardId shard,
+        byte[] queue,
+        ReadOnlyMemory<byte> body,
+        long waitMs,
+        CancellationToken callerGone
+    )
     {
         long until = _shared.Clock.MonotonicMicroseconds + (waitMs * 1000);
         bool MayWait() => WaitsWhenFull(shard, queue) && _shared.Clock.MonotonicMicroseconds < until;
@@ -113,10 +125,12 @@ public sealed class Node : IAsyncDisposable
         {
             bool waits = MayWait();
             bool isLast = waits && !await WaitForCapacityAsync(shard, queue, body, until, callerGone).ConfigureAwait(false);
-            if (waits && callerGone.IsCancellationRequested) return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);
+            if (waits && callerGone.IsCancellationRequested)
+                return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);
             CommandOutcome outcome = await RouterOf(shard).Submit(CommandType.Enqueue, body, out _).ConfigureAwait(false);
             // Other requests may have used the capacity, or this node has only just learned that the queue waits when full.
-            if (outcome.Code != ResultCode.QueueFull || isLast || !MayWait()) return outcome;
+            if (outcome.Code != ResultCode.QueueFull || isLast || !MayWait())
+                return outcome;
         }
     }
 
@@ -127,23 +141,28 @@ public sealed class Node : IAsyncDisposable
     /// another call with the same key may then hold the leases.
     /// </summary>
     public async ValueTask<CommandOutcome> LeaseAsync(
-        IReadOnlyList<LeaseSegment> segments, long waitMs, CancellationToken callerGone)
+        IReadOnlyList<LeaseSegment> segments,
+        long waitMs,
+        CancellationToken callerGone
+    )
     {
         long until = _shared.Clock.MonotonicMicroseconds + (waitMs * 1000);
-        if (segments.Count == 1) return await RouterOf(segments[0].Shard).LeaseAsync(segments[0].Body, until, callerGone).ConfigureAwait(false);
+        if (segments.Count == 1)
+            return await RouterOf(segments[0].Shard).LeaseAsync(segments[0].Body, until, callerGone).ConfigureAwait(false);
         CommandOutcome outcome = default;
         foreach (LeaseSegment segment in segments)
         {
             outcome = await RouterOf(segment.Shard).LeaseAsync(segment.Body, 0, callerGone).ConfigureAwait(false);
-            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }) return outcome;
+            if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
+                return outcome;
         }
 
         return waitMs == 0 ? outcome : await LeaseFromAnyAsync(segments, until, callerGone).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Returns the currently open lease requests of this node and of every peer that responds before <paramref name="cancellationToken"/>
-    /// is canceled. Each element holds one node's lease command bodies, concatenated.
+    /// Returns the currently open lease requests of this node and of every peer that responds before
+    /// <paramref name="cancellationToken"/> is canceled. Each element holds one node's lease command bodies, concatenated.
     /// </summary>
     public Task<ReadOnlyMemory<byte>[]> WaitingLeasesAsync(CancellationToken cancellationToken) =>
         _parts.Replica.Waiting.ReadAsync(_parts.Replica.Peers.ConnectedPeers(), cancellationToken);
@@ -158,10 +177,12 @@ public sealed class Node : IAsyncDisposable
     /// Completes all waiting lease requests and enqueues now, and stops later ones from waiting. Called when the node is about to
     /// shut down.
     /// </summary>
-    public void EndWaits() => _parts.Replica.Post(now =>
-    {
-        foreach (ShardReplica shard in _parts.Replica.Shards) shard.Router.EndWaits(now);
-    });
+    public void EndWaits() =>
+        _parts.Replica.Post(now =>
+        {
+            foreach (ShardReplica shard in _parts.Replica.Shards)
+                shard.Router.EndWaits(now);
+        });
 
     /// <summary>Completes when this node has been removed from the cluster and can no longer serve requests.</summary>
     public Task Removed => _parts.Replica.Removal.Removed;
@@ -169,7 +190,8 @@ public sealed class Node : IAsyncDisposable
     /// <summary>
     /// Sends an operator's cluster change to a shard's leader. Completes when the change is done, is rejected or times out.
     /// </summary>
-    public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) => _parts.Replica.Changes.RequestAsync(shard, change);
+    public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) =>
+        _parts.Replica.Changes.RequestAsync(shard, change);
 
     /// <summary>Revokes the grants of a lease result. Use this only if no part of the result reached the caller.</summary>
     public void Revoke(ShardId shard, ReadOnlySpan<byte> leaseResult) => RouterOf(shard).Revoke(leaseResult);
@@ -178,10 +200,18 @@ public sealed class Node : IAsyncDisposable
     /// Runs <paramref name="read"/> on the apply loop between two entries, either linearizably or on the locally applied state.
     /// </summary>
     public ValueTask<ReadOutcome> ReadAsync<TArgument>(
-        ShardId shard, ReadConsistency consistency, TArgument argument, StateRead<TArgument> read, CancellationToken cancellationToken = default)
+        ShardId shard,
+        ReadConsistency consistency,
+        TArgument argument,
+        StateRead<TArgument> read,
+        CancellationToken cancellationToken = default
+    )
     {
         var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
-        Read(new PendingStateRead<TArgument>(shard, _shared.Clock.MonotonicMicroseconds, argument, read, completion), consistency);
+        Read(
+            new PendingStateRead<TArgument>(shard, _shared.Clock.MonotonicMicroseconds, argument, read, completion),
+            consistency
+        );
         return new ValueTask<ReadOutcome>(completion.Task.WaitAsync(cancellationToken));
     }
 
@@ -189,15 +219,22 @@ public sealed class Node : IAsyncDisposable
     /// <param name="withPayload">Whether to include the payload and the result.</param>
     /// <param name="callerGone">Abandons the read, whose outcome is then undecided.</param>
     public async ValueTask<ReadOutcome> ReadJobAsync(
-        JobId id, bool withPayload, long waitMs, ReadConsistency consistency, CancellationToken callerGone = default)
+        JobId id,
+        bool withPayload,
+        long waitMs,
+        ReadConsistency consistency,
+        CancellationToken callerGone = default
+    )
     {
-        if (id.Shard.Value >= _shared.Options.Shards) return new ReadOutcome(true, false, id.Shard, default, default);
+        if (id.Shard.Value >= _shared.Options.Shards)
+            return new ReadOutcome(true, false, id.Shard, default, default);
         long now = _shared.Clock.MonotonicMicroseconds;
         var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
         var read = new PendingJobRead(id, withPayload, now, now + (waitMs * 1000), completion);
         Read(read, consistency);
         ShardApply shard = _parts.Applies[id.Shard.Value];
-        using (callerGone.UnsafeRegister(_ => shard.Post(() => read.CallerLeft(shard)), null)) return await completion.Task.ConfigureAwait(false);
+        using (callerGone.UnsafeRegister(_ => shard.Post(() => read.CallerLeft(shard)), null))
+            return await completion.Task.ConfigureAwait(false);
     }
 
     /// <summary>
@@ -211,7 +248,9 @@ public sealed class Node : IAsyncDisposable
     public Task<bool> IsCheckpointedAsync(ShardId shard, LogIndex index)
     {
         var completion = new TaskCompletionSource<bool>(_shared.CompletionOptions);
-        _parts.Replica.Post(_ => completion.TrySetResult(_parts.Replica.Hashes.AllHaveCheckpoint(_parts.Replica.Shard(shard), index)));
+        _parts.Replica.Post(_ =>
+            completion.TrySetResult(_parts.Replica.Hashes.AllHaveCheckpoint(_parts.Replica.Shard(shard), index))
+        );
         return completion.Task;
     }
 
@@ -228,8 +267,10 @@ public sealed class Node : IAsyncDisposable
     /// </exception>
     /// <exception cref="OperationCanceledException">The token was canceled or the node stopped.</exception>
     public Task<NotAppliedReason> WriteBackupAsync(
-        Stream to, Action<(ShardId Shard, LogIndex Index)[]>? onStart, CancellationToken cancellationToken) =>
-        _backups.WriteAsync(to, onStart, cancellationToken);
+        Stream to,
+        Action<(ShardId Shard, LogIndex Index)[]>? onStart,
+        CancellationToken cancellationToken
+    ) => _backups.WriteAsync(to, onStart, cancellationToken);
 
     /// <summary>Returns this node's current status without blocking.</summary>
     public NodeStatus Status() => StatusReader.Read(_parts);
@@ -241,11 +282,12 @@ public sealed class Node : IAsyncDisposable
     public async ValueTask<ulong?> StateHashAtAsync(ShardId shard, LogIndex index)
     {
         ReadOutcome read = await ReadAsync(shard, ReadConsistency.Stale, index, static (store, at, into) =>
-        {
-            bool isKnown = store.TryStateHashAt(at, out ulong hash);
-            into.Write(BitConverter.GetBytes(hash));
-            return isKnown;
-        }).ConfigureAwait(false);
+            {
+                bool isKnown = store.TryStateHashAt(at, out ulong hash);
+                into.Write(BitConverter.GetBytes(hash));
+                return isKnown;
+            })
+            .ConfigureAwait(false);
         return read.Found ? BitConverter.ToUInt64(read.Result.Span) : null;
     }
 
@@ -254,7 +296,8 @@ public sealed class Node : IAsyncDisposable
     /// </summary>
     public Task StopAsync(TimeSpan drain)
     {
-        lock (_stopGate) return _stopped ??= StopOnceAsync(drain);
+        lock (_stopGate)
+            return _stopped ??= StopOnceAsync(drain);
     }
 
     public async ValueTask DisposeAsync() => await StopAsync(TimeSpan.Zero).ConfigureAwait(false);
@@ -265,11 +308,18 @@ public sealed class Node : IAsyncDisposable
     /// Waits on all shards concurrently. The first grant is returned and later ones are revoked. Without a grant, the outcome is
     /// unknown if any shard may have granted jobs, and empty only if every shard reports empty.
     /// </summary>
-    private async Task<CommandOutcome> LeaseFromAnyAsync(IReadOnlyList<LeaseSegment> segments, long until, CancellationToken callerGone)
+    private async Task<CommandOutcome> LeaseFromAnyAsync(
+        IReadOnlyList<LeaseSegment> segments,
+        long until,
+        CancellationToken callerGone
+    )
     {
         // Not disposed, because the losing requests still check the token when their responses arrive.
         var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
-        List<Task<CommandOutcome>> waiting = [.. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, stopOthers.Token))];
+        List<Task<CommandOutcome>> waiting =
+        [
+            .. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, stopOthers.Token)),
+        ];
         CommandOutcome outcome = default;
         while (waiting.Count > 0)
         {
@@ -277,8 +327,10 @@ public sealed class Node : IAsyncDisposable
             waiting.Remove(first);
             CommandOutcome next = await first.ConfigureAwait(false);
             bool isGrant = next is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
-            if (isGrant || next.Kind >= outcome.Kind) outcome = next;
-            if (isGrant) break;
+            if (isGrant || next.Kind >= outcome.Kind)
+                outcome = next;
+            if (isGrant)
+                break;
         }
 
         // Cancel the other requests. Any grant that they still receive is revoked.
@@ -290,11 +342,19 @@ public sealed class Node : IAsyncDisposable
     /// Waits until this node's state shows capacity for the new jobs of an enqueue. Returns false if the wait ends first.
     /// </summary>
     private async Task<bool> WaitForCapacityAsync(
-        ShardId shard, byte[] queue, ReadOnlyMemory<byte> command, long waitUntilMicroseconds, CancellationToken callerGone)
+        ShardId shard,
+        byte[] queue,
+        ReadOnlyMemory<byte> command,
+        long waitUntilMicroseconds,
+        CancellationToken callerGone
+    )
     {
         var completion = new TaskCompletionSource<ReadOutcome>(_shared.CompletionOptions);
         long now = _shared.Clock.MonotonicMicroseconds;
-        Read(new WaitingEnqueue(shard, queue, command, now, waitUntilMicroseconds, completion, callerGone), ReadConsistency.Stale);
+        Read(
+            new WaitingEnqueue(shard, queue, command, now, waitUntilMicroseconds, completion, callerGone),
+            ReadConsistency.Stale
+        );
         return (await completion.Task.ConfigureAwait(false)).Found;
     }
 
@@ -304,9 +364,12 @@ public sealed class Node : IAsyncDisposable
     private void Read(PendingRead read, ReadConsistency consistency)
     {
         ShardApply shard = _parts.Applies[read.Shard.Value];
-        if (!_shared.Reads.TryAdd(read)) read.Undecided();
-        else if (consistency == ReadConsistency.Stale) shard.ReadNow(read);
-        else _parts.Replica.Post(_ => shard.Replica.Reads.Add(read));
+        if (!_shared.Reads.TryAdd(read))
+            read.Undecided();
+        else if (consistency == ReadConsistency.Stale)
+            shard.ReadNow(read);
+        else
+            _parts.Replica.Post(_ => shard.Replica.Reads.Add(read));
     }
 
     private async Task StopOnceAsync(TimeSpan drain)

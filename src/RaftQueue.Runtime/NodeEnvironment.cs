@@ -16,4 +16,5 @@ public sealed record NodeEnvironment(
     INodeLog Log,
     Func<ITransferSource, NodePeers> Network,
     bool InlineCompletions = false,
-    bool WarmsUpJit = false);
+    bool WarmsUpJit = false
+);

@@ -14,7 +14,8 @@ public static class NodeFailure
     {
         for (Exception? each = failure; each is not null; each = each.InnerException)
         {
-            if (each is CheckpointCorruptedException or StateDivergedException or DiskException { IsRead: true }) return true;
+            if (each is CheckpointCorruptedException or StateDivergedException or DiskException { IsRead: true })
+                return true;
         }
 
         return false;

@@ -36,7 +36,8 @@ internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action
 
     private void RecordIteration(long begin, long end)
     {
-        if (end - begin < _longest && !IsOld(end)) return;
+        if (end - begin < _longest && !IsOld(end))
+            return;
         Volatile.Write(ref _longest, end - begin);
         Volatile.Write(ref _longestAt, end);
     }

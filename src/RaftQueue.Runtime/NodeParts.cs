@@ -14,7 +14,8 @@ internal sealed record NodeParts(
     CheckpointFiles Files,
     CheckpointSource Source,
     PageLoops Pages,
-    IDisposable? DirectoryLock)
+    IDisposable? DirectoryLock
+)
 {
     private readonly List<(NodeLoop Loop, ILoopHandle Handle)> _loops = [];
 
@@ -50,9 +51,11 @@ internal sealed record NodeParts(
             ShardOpening opening = directory.Shards[i];
             applies[i] = new ShardApply(shared, apply, pages, shard, opening.State) { HeldUpTo = opening.HeldUpTo };
             RaftNode raft = NewRaft(shared, shard, opening.Start, environment.Random);
-            if (opening.Bootstrap is { } membership) raft.Bootstrap(membership, shared.Clock.MonotonicMicroseconds / 1000);
+            if (opening.Bootstrap is { } membership)
+                raft.Bootstrap(membership, shared.Clock.MonotonicMicroseconds / 1000);
             replicas[i] = new ShardReplica(shared, replica, raft, applies[i], shard, opening.LastStampMs);
-            if (opening.StateNeeded is { } index) replicas[i].AwaitState(index);
+            if (opening.StateNeeded is { } index)
+                replicas[i].AwaitState(index);
         }
 
         replica.Use(replicas);
@@ -71,7 +74,8 @@ internal sealed record NodeParts(
         shared.Process = environment.Random.NextUInt64();
         replica.Bootstrap = new BootstrapRounds(shared, directory.Files, directory.Shards);
         replica.Hashes = new StateHashWatch(shared, directory.Files);
-        foreach (ShardApply shard in applies) ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
+        foreach (ShardApply shard in applies)
+            ReportCheckpoints(directory.Files[shard.Shard], shard, replica.Hashes);
         replica.Transfers = new StateTransfer(shared, checkpoints, directory.Files, peers.Transfers);
         return new NodeParts(shared, replica, apply, applies, directory.Files, source, pages, directory.Lock);
     }
@@ -79,8 +83,10 @@ internal sealed record NodeParts(
     /// <summary>Reports the checkpoints that exist at startup.</summary>
     private static void ReportCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
     {
-        if (file.Older is { } older) hashes.AddInitialCheckpoint(shard.Shard, older.Index, file.OlderRootHash);
-        if (file.Newest is { } newest) hashes.AddInitialCheckpoint(shard.Shard, newest.Index, file.RootHash);
+        if (file.Older is { } older)
+            hashes.AddInitialCheckpoint(shard.Shard, older.Index, file.OlderRootHash);
+        if (file.Newest is { } newest)
+            hashes.AddInitialCheckpoint(shard.Shard, newest.Index, file.RootHash);
         shard.Link.CheckpointWritten(LogIndex.Zero, 0, 0, file.FileBytes);
     }
 
@@ -123,15 +129,19 @@ internal sealed record NodeParts(
     {
         await Replica.Transfers.StopAsync().ConfigureAwait(false);
         await Shared.Network.DisposeAsync().ConfigureAwait(false);
-        for (int i = _loops.Count - 1; i >= 0; i--) _loops[i].Handle.Stop();
-        foreach (ShardReplica shard in Replica.Shards) shard.Abandon();
+        for (int i = _loops.Count - 1; i >= 0; i--)
+            _loops[i].Handle.Stop();
+        foreach (ShardReplica shard in Replica.Shards)
+            shard.Abandon();
         Replica.Changes.Abandon();
         Replica.Delays.Abandon();
-        foreach (ShardApply shard in Applies) shard.Abandon();
+        foreach (ShardApply shard in Applies)
+            shard.Abandon();
         Shared.Reads.Abandon();
         Shared.Wal.Dispose();
         Files.Dispose();
-        foreach (ShardApply shard in Applies) shard.State.Pages.Dispose();
+        foreach (ShardApply shard in Applies)
+            shard.State.Pages.Dispose();
         DirectoryLock?.Dispose();
     }
 
@@ -151,6 +161,7 @@ internal sealed record NodeParts(
             start,
             shared.Wal.Log(shard),
             new SplitMix64(random.NextUInt64()),
-            shared.Clock.MonotonicMicroseconds / 1000);
+            shared.Clock.MonotonicMicroseconds / 1000
+        );
     }
 }

@@ -19,11 +19,14 @@ internal sealed class NodeStop(NodeShared node, long deadlineMicroseconds)
         foreach (ShardReplica shard in loop.Shards)
         {
             // A sole voter has no peer to transfer leadership to.
-            if (shard.Raft is not { Role: Role.Leader, Membership.Voters.Count: > 1 }) continue;
+            if (shard.Raft is not { Role: Role.Leader, Membership.Voters.Count: > 1 })
+                continue;
             leads = true;
-            if (!shard.Raft.IsTransferring) shard.Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
+            if (!shard.Raft.IsTransferring)
+                shard.Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
         }
 
-        if ((!leads && node.Replies.Count == 0) || nowMicroseconds >= deadlineMicroseconds) _drained.TrySetResult();
+        if ((!leads && node.Replies.Count == 0) || nowMicroseconds >= deadlineMicroseconds)
+            _drained.TrySetResult();
     }
 }

@@ -8,28 +8,58 @@ using RaftQueue.Sqs.Queues;
 namespace RaftQueue.Sqs;
 
 /// <summary>The node operations that the SQS actions use.</summary>
-internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping) : RetryingRequests(node, leases, clock, stopping)
+internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
+    : RetryingRequests(node, leases, clock, stopping)
 {
     public async Task<QueueState> ReadQueueAsync(byte[] queue, ReadConsistency consistency, CancellationToken callerGone)
     {
         ReadOutcome read = await ReadAsync(
-            () => Node.ReadAsync(ShardOf(queue), consistency, queue, static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into)), callerGone), callerGone).ConfigureAwait(false);
-        if (!read.Decided) throw new SqsException(SqsError.Unavailable("Timed out waiting for a leader."));
+                () =>
+                    Node.ReadAsync(
+                        ShardOf(queue),
+                        consistency,
+                        queue,
+                        static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into)),
+                        callerGone
+                    ),
+                callerGone
+            )
+            .ConfigureAwait(false);
+        if (!read.Decided)
+            throw new SqsException(SqsError.Unavailable("Timed out waiting for a leader."));
         return read.Found ? QueueState.Read(queue, read.Result.Span) : QueueState.Empty(queue);
     }
 
     /// <summary>Converts an outcome to an SQS error. Returns null if the command succeeded.</summary>
-    public static SqsError? ErrorOf(in CommandOutcome outcome) => outcome switch
-    {
-        { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => SqsError.Invalid("The request is too large. Send fewer messages per request."),
-        { Kind: OutcomeKind.NotApplied } => SqsError.Unavailable("The cluster cannot accept this request right now. The request was not applied."),
-        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => SqsError.Unavailable("The outcome is unknown: the request may or may not have been applied."),
-        { Code: ResultCode.Ok or ResultCode.Empty } => null,
-        { Code: ResultCode.QueueFull } => new SqsError(400, "RequestThrottled", "The queue has reached its message limit.") { RetryAfterMs = 1000 },
-        { Code: ResultCode.BatchTooLarge } => SqsError.Invalid("The batch has more messages than the queue can hold."),
-        { Code: ResultCode.TooManyQueues } => new SqsError(403, "OverLimit", "The maximum number of queues has been reached."),
-        { Code: ResultCode.IdempotencyConflict } => SqsError.Invalid("This amz-sdk-invocation-id was already used for a different request."),
-        { Code: ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull } => SqsError.Unavailable("The cluster has reached its capacity. The request was not applied."),
-        _ => SqsError.Invalid("The cluster rejected the request as invalid. The request was not applied."),
-    };
+    public static SqsError? ErrorOf(in CommandOutcome outcome) =>
+        outcome switch
+        {
+            { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } => SqsError.Invalid(
+                "The request is too large. Send fewer messages per request."
+            ),
+            { Kind: OutcomeKind.NotApplied } => SqsError.Unavailable(
+                "The cluster cannot accept this request right now. The request was not applied."
+            ),
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => SqsError.Unavailable(
+                "The outcome is unknown: the request may or may not have been applied."
+            ),
+            { Code: ResultCode.Ok or ResultCode.Empty } => null,
+            { Code: ResultCode.QueueFull } => new SqsError(400, "RequestThrottled", "The queue has reached its message limit.")
+            {
+                RetryAfterMs = 1000,
+            },
+            { Code: ResultCode.BatchTooLarge } => SqsError.Invalid("The batch has more messages than the queue can hold."),
+            { Code: ResultCode.TooManyQueues } => new SqsError(
+                403,
+                "OverLimit",
+                "The maximum number of queues has been reached."
+            ),
+            { Code: ResultCode.IdempotencyConflict } => SqsError.Invalid(
+                "This amz-sdk-invocation-id was already used for a different request."
+            ),
+            { Code: ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull } => SqsError.Unavailable(
+                "The cluster has reached its capacity. The request was not applied."
+            ),
+            _ => SqsError.Invalid("The cluster rejected the request as invalid. The request was not applied."),
+        };
 }

@@ -12,20 +12,27 @@ public sealed record SqsError(int Status, string Name, string Message)
     public int? RetryAfterMs { get; init; }
 
     /// <summary>Gets the error's name in the query protocol.</summary>
-    public string Code => Name switch
-    {
-        "QueueDoesNotExist" => Prefix + "NonExistentQueue",
-        "QueueNameExists" => "QueueAlreadyExists",
-        "BatchEntryIdsNotDistinct" or "BatchRequestTooLong" or "EmptyBatchRequest" or "InvalidBatchEntryId" or "MessageNotInflight"
-            or "TooManyEntriesInBatchRequest" or "UnsupportedOperation" => Prefix + Name,
-        _ => Name,
-    };
+    public string Code =>
+        Name switch
+        {
+            "QueueDoesNotExist" => Prefix + "NonExistentQueue",
+            "QueueNameExists" => "QueueAlreadyExists",
+            "BatchEntryIdsNotDistinct"
+            or "BatchRequestTooLong"
+            or "EmptyBatchRequest"
+            or "InvalidBatchEntryId"
+            or "MessageNotInflight"
+            or "TooManyEntriesInBatchRequest"
+            or "UnsupportedOperation" => Prefix + Name,
+            _ => Name,
+        };
 
     public bool IsSenderFault => Status < 500;
 
     public static SqsError Invalid(string message) => new(400, "InvalidParameterValue", message);
 
-    public static SqsError Missing(string parameter) => new(400, "MissingParameter", $"The request must contain the parameter {parameter}.");
+    public static SqsError Missing(string parameter) =>
+        new(400, "MissingParameter", $"The request must contain the parameter {parameter}.");
 
     /// <summary>Creates a retryable error, for a request that was not applied or is safe to repeat.</summary>
     public static SqsError Unavailable(string message) => new(503, "ServiceUnavailable", message) { RetryAfterMs = 1000 };

@@ -22,13 +22,15 @@ public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, Sq
     /// Returns whether a request finishes work or frees capacity. The action is taken from the JSON protocol's target header or,
     /// if there is none, from the form.
     /// </summary>
-    public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) => NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
+    public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) =>
+        NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
 
     /// <summary>Creates the error response for a request that failed inside or outside this front end.</summary>
     public static SqsReply Refuse(string? target, string requestId, SqsError error)
     {
         SqsReply reply = target is null ? XmlReplyWriter.Write(requestId, error) : JsonReplyWriter.Write(requestId, error);
-        if (error.RetryAfterMs is not { } milliseconds) return reply;
+        if (error.RetryAfterMs is not { } milliseconds)
+            return reply;
         return reply with
         {
             Headers =
@@ -46,11 +48,19 @@ public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, Sq
         ArgumentNullException.ThrowIfNull(request);
         try
         {
-            string name = NameOf(request.Target, request.Body.Span) ?? throw new SqsException(new SqsError(400, "MissingAction", "The request must contain the parameter Action."));
-            SqsAction action = SqsAction.Named(name) ?? throw new SqsException(new SqsError(400, "InvalidAction", $"The action {MessageText.Sanitize(name)} is not supported."));
+            string name = NameOf(request.Target, request.Body.Span)
+                ?? throw new SqsException(new SqsError(400, "MissingAction", "The request must contain the parameter Action."));
+            SqsAction action = SqsAction.Named(name)
+                ?? throw new SqsException(
+                    new SqsError(400, "InvalidAction", $"The action {MessageText.Sanitize(name)} is not supported.")
+                );
             RequestFields fields = request.Target is null ? FormFields.Parse(request.Body.Span) : JsonFields.Parse(request.Body);
-            Action<ReplyWriter> reply = await action.RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone)).ConfigureAwait(false);
-            return request.Target is null ? XmlReplyWriter.Write(name, request.RequestId, reply) : JsonReplyWriter.Write(request.RequestId, reply);
+            Action<ReplyWriter> reply = await action
+                .RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone))
+                .ConfigureAwait(false);
+            return request.Target is null
+                ? XmlReplyWriter.Write(name, request.RequestId, reply)
+                : JsonReplyWriter.Write(request.RequestId, reply);
         }
         catch (SqsException exception)
         {
@@ -59,5 +69,7 @@ public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, Sq
     }
 
     private static string? NameOf(string? target, ReadOnlySpan<byte> form) =>
-        target is null ? FormFields.FindAction(form) : target.StartsWith(TargetPrefix, StringComparison.Ordinal) ? target[TargetPrefix.Length..] : target;
+        target is null ? FormFields.FindAction(form)
+        : target.StartsWith(TargetPrefix, StringComparison.Ordinal) ? target[TargetPrefix.Length..]
+        : target;
 }

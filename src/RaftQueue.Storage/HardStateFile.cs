@@ -16,7 +16,6 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 {
     private const ulong Magic = 0x3230_5453_4852_5152;
 
-
     private const int HeaderBytes = 24;
     private const int RowBytes = 12;
 
@@ -52,17 +51,21 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             string path = Path.Combine(directory, Names[copy]);
             created |= !disk.FileExists(path);
             files[copy] = LatchedFile.Open(disk, path, create: true);
-            if (files[copy].Length < bytes) files[copy].Allocate(bytes);
+            if (files[copy].Length < bytes)
+                files[copy].Allocate(bytes);
         }
 
-        if (created) disk.SyncDirectory(directory);
+        if (created)
+            disk.SyncDirectory(directory);
         var result = new HardStateFile(files, shards);
         bool isLost = false;
-        for (int slot = 0; slot < Slots; slot++) isLost |= !result.TryLoad(slot);
+        for (int slot = 0; slot < Slots; slot++)
+            isLost |= !result.TryLoad(slot);
         if (isNew)
         {
             // Write both slots before the first segment exists, so that a crash in between never looks like lost votes.
-            for (int slot = 0; slot < Slots; slot++) result.Save();
+            for (int slot = 0; slot < Slots; slot++)
+                result.Save();
         }
         else if (isLost)
         {
@@ -80,7 +83,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     public void CompleteRecovery(bool logIsEmpty)
     {
         WriteCopies();
-        if (logIsEmpty && (_flags & LogCreatedFlag) != 0) MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
+        if (logIsEmpty && (_flags & LogCreatedFlag) != 0)
+            MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
         _flags |= LogCreatedFlag;
         // Also write the other slot, which may be corrupt or stale.
         Save();
@@ -128,12 +132,15 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             {
                 long offset = slot * (file.Length / Slots);
                 IntactCopy? copy = ReadCopy(file, offset);
-                if (copy is null) problems.Add($"'{path}' offset {offset}: the copy is corrupt");
-                else if (newest is null || copy.Generation > newest.Generation) newest = copy;
+                if (copy is null)
+                    problems.Add($"'{path}' offset {offset}: the copy is corrupt");
+                else if (newest is null || copy.Generation > newest.Generation)
+                    newest = copy;
             }
         }
 
-        if (newest is { IsLost: true }) problems.Add($"'{Path.Combine(directory, Names[0])}': votes were lost; this incarnation will never vote");
+        if (newest is { IsLost: true })
+            problems.Add($"'{Path.Combine(directory, Names[0])}': votes were lost; this incarnation will never vote");
         return newest?.States.Length ?? 0;
     }
 
@@ -145,24 +152,33 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private static IntactCopy? ReadCopy(IDiskFile file, long offset)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
-        if (file.ReadAt(offset, header) < HeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic) return null;
+        if (file.ReadAt(offset, header) < HeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic)
+            return null;
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(header[20..]);
-        if (count is 0 or > ushort.MaxValue) return null;
+        if (count is 0 or > ushort.MaxValue)
+            return null;
         byte[] content = new byte[SizeOf((int)count)];
-        if (file.ReadAt(offset, content) < content.Length) return null;
+        if (file.ReadAt(offset, content) < content.Length)
+            return null;
         int covered = content.Length - sizeof(uint);
         uint crc = BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(covered));
-        if (crc != Crc32C.Compute(content.AsSpan(0, covered))) return null;
+        if (crc != Crc32C.Compute(content.AsSpan(0, covered)))
+            return null;
         var states = new HardState[count];
         for (int shard = 0; shard < states.Length; shard++)
         {
             ReadOnlySpan<byte> row = content.AsSpan(HeaderBytes + (shard * RowBytes));
             states[shard] = new HardState(
-                new Term(BinaryPrimitives.ReadInt64LittleEndian(row)), new NodeId(BinaryPrimitives.ReadInt32LittleEndian(row[8..])));
+                new Term(BinaryPrimitives.ReadInt64LittleEndian(row)),
+                new NodeId(BinaryPrimitives.ReadInt32LittleEndian(row[8..]))
+            );
         }
 
         return new IntactCopy(
-            BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8)), BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)), states);
+            BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8)),
+            BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)),
+            states
+        );
     }
 
     /// <summary>Loads the newest intact copy of a slot. Returns false if there is none.</summary>
@@ -172,7 +188,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         foreach (IDiskFile file in _files)
         {
             IntactCopy? copy = ReadCopy(file, slot * SlotBytes(_states.Length));
-            if (copy is null) continue;
+            if (copy is null)
+                continue;
             Load(copy);
             intact = true;
         }
@@ -182,10 +199,12 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private void Load(IntactCopy copy)
     {
-        if (copy.Generation <= _generation) return;
+        if (copy.Generation <= _generation)
+            return;
         _generation = copy.Generation;
         _flags = copy.Flags;
-        if (copy.IsLost) Corruption = "votes were lost; this incarnation will never vote";
+        if (copy.IsLost)
+            Corruption = "votes were lost; this incarnation will never vote";
         copy.States.AsSpan(0, Math.Min(copy.States.Length, _states.Length)).CopyTo(_states);
     }
 

@@ -33,7 +33,9 @@ public static class NodeIdentityFile
     /// <exception cref="NodeIdentityMismatchException">
     /// <paramref name="configured"/> has a different cluster, node or shard count, or the files have a different format.
     /// </exception>
-    /// <exception cref="StorageCorruptedException">Both copies are corrupt, or they are missing although a log exists.</exception>
+    /// <exception cref="StorageCorruptedException">
+    /// Both copies are corrupt, or they are missing although a log exists.
+    /// </exception>
     public static NodeIdentity Open(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         disk.CreateDirectory(directory);
@@ -52,48 +54,61 @@ public static class NodeIdentityFile
     /// <exception cref="NodeIdentityMismatchException">The directory's files have a different format.</exception>
     public static NodeIdentity? Read(IDisk disk, string directory, ICollection<string>? problems = null)
     {
-        if (!Exists(disk, directory)) return null;
+        if (!Exists(disk, directory))
+            return null;
         NodeIdentity? newest = null;
         foreach (string name in new[] { Name, CopyName })
         {
             string path = Path.Combine(directory, name);
             NodeIdentity? stored = ReadCopy(disk, path);
-            if (stored is null) problems?.Add($"'{path}' is missing or corrupt");
-            else if (newest is null || stored.BootCounter > newest.BootCounter) newest = stored;
+            if (stored is null)
+                problems?.Add($"'{path}' is missing or corrupt");
+            else if (newest is null || stored.BootCounter > newest.BootCounter)
+                newest = stored;
         }
 
-        return newest ?? throw new StorageCorruptedException($"'{Path.Combine(directory, Name)}' and its copy are both missing or corrupt");
+        return newest
+            ?? throw new StorageCorruptedException($"'{Path.Combine(directory, Name)}' and its copy are both missing or corrupt");
     }
 
     private static NodeIdentity Create(IDisk disk, string directory, NodeIdentity configured, IRandomSource random)
     {
         if (disk.ListFiles(WalFormat.WalDirectory(directory)).Any(name => SegmentHeader.SequenceOf(name) is not null))
         {
-            throw new StorageCorruptedException($"'{directory}' contains a log but no identity file, so the node that cast its votes is unknown");
+            throw new StorageCorruptedException(
+                $"'{directory}' contains a log but no identity file, so the node that cast its votes is unknown"
+            );
         }
 
         Invariant.That(
-            !configured.ClusterId.AsSpan().ContainsAny('\n', '\r') && configured.ClusterId.Length <= 256, "a ClusterId is a single line of at most 256 characters");
+            !configured.ClusterId.AsSpan().ContainsAny('\n', '\r') && configured.ClusterId.Length <= 256,
+            "a ClusterId is a single line of at most 256 characters"
+        );
         HardStateFile.Open(disk, directory, configured.Shards, isNew: true).Dispose();
         ulong incarnation;
         do
         {
             incarnation = random.NextUInt64();
-        }
-        while (incarnation == 0);
+        } while (incarnation == 0);
 
-        return configured with { Incarnation = new Incarnation(incarnation), BootCounter = 0 };
+        return configured with
+        {
+            Incarnation = new Incarnation(incarnation),
+            BootCounter = 0,
+        };
     }
 
     private static void RequireSame<T>(string setting, T stored, T configured, string directory)
     {
-        if (EqualityComparer<T>.Default.Equals(stored, configured)) return;
+        if (EqualityComparer<T>.Default.Equals(stored, configured))
+            return;
         throw new NodeIdentityMismatchException($"{setting} is '{configured}', but '{directory}' was created with '{stored}'");
     }
 
     private static NodeIdentity? ReadCopy(IDisk disk, string path)
     {
-        if (!disk.FileExists(path)) return null;
+        if (!disk.FileExists(path))
+            return null;
         using IDiskFile file = disk.Open(path, create: false);
         byte[] content = new byte[Math.Min(file.Length, WalFormat.BlockBytes)];
         int read = file.ReadAt(0, content);
@@ -107,7 +122,8 @@ public static class NodeIdentityFile
     {
         byte[] content = Encode(identity);
         string first = Path.Combine(directory, Name);
-        if (!disk.FileExists(first)) Create(disk, directory, content);
+        if (!disk.FileExists(first))
+            Create(disk, directory, content);
 
         // Overwrite the possibly corrupt copy first, because the other may be the only good one.
         bool firstIsIntact = ReadCopy(disk, first) is not null;
@@ -139,14 +155,18 @@ public static class NodeIdentityFile
             file.DataSync();
         }
 
-        if (created) disk.SyncDirectory(directory);
+        if (created)
+            disk.SyncDirectory(directory);
     }
 
     private static byte[] Encode(NodeIdentity identity)
     {
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"format={Format}\ncluster={identity.ClusterId}\nnode={identity.NodeId}\nincarnation={identity.Incarnation}\nshards={identity.Shards}\ndurability={identity.Durability}\nboot={identity.BootCounter}\n");
+            $"format={Format}\ncluster={identity.ClusterId}\nnode={identity.NodeId}\n"
+                + $"incarnation={identity.Incarnation}\nshards={identity.Shards}\ndurability={identity.Durability}\n"
+                + $"boot={identity.BootCounter}\n"
+        );
         byte[] content = new byte[WalFormat.BlockBytes];
         content.AsSpan().Fill(Padding);
         Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n", content);
@@ -156,31 +176,43 @@ public static class NodeIdentityFile
     private static NodeIdentity? TryParse(ReadOnlySpan<byte> content)
     {
         int crcLine = content.LastIndexOf("crc32c="u8);
-        if (crcLine < 0) return null;
+        if (crcLine < 0)
+            return null;
         string expected = $"crc32c={Crc32C.Compute(content[..crcLine]):x8}\n";
         ReadOnlySpan<byte> rest = content[crcLine..];
-        if (rest.Length < expected.Length || Encoding.UTF8.GetString(rest[..expected.Length]) != expected) return null;
-        if (rest[expected.Length..].ContainsAnyExcept(Padding)) return null;
+        if (rest.Length < expected.Length || Encoding.UTF8.GetString(rest[..expected.Length]) != expected)
+            return null;
+        if (rest[expected.Length..].ContainsAnyExcept(Padding))
+            return null;
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string line in Encoding.UTF8.GetString(content[..crcLine]).Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             int equals = line.IndexOf('=', StringComparison.Ordinal);
-            if (equals > 0) values[line[..equals]] = line[(equals + 1)..];
+            if (equals > 0)
+                values[line[..equals]] = line[(equals + 1)..];
         }
 
         if (values.TryGetValue("format", out string? format) && format != Format)
         {
-            throw new NodeIdentityMismatchException($"the data directory was created by a version of this program that uses the format '{format}'; this version reads and writes '{Format}'");
+            throw new NodeIdentityMismatchException(
+                $"the data directory was created by a version of this program that uses the format '{format}'; "
+                    + $"this version reads and writes '{Format}'"
+            );
         }
 
-        return format is not null
+        return
+            format is not null
             && values.TryGetValue("cluster", out string? cluster)
             && values.TryGetValue("durability", out string? durability)
             && int.TryParse(values.GetValueOrDefault("node"), CultureInfo.InvariantCulture, out int node)
             && int.TryParse(values.GetValueOrDefault("shards"), CultureInfo.InvariantCulture, out int shards)
             && long.TryParse(values.GetValueOrDefault("boot"), CultureInfo.InvariantCulture, out long boot)
             && ulong.TryParse(
-                values.GetValueOrDefault("incarnation"), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong incarnation)
+                values.GetValueOrDefault("incarnation"),
+                NumberStyles.HexNumber,
+                CultureInfo.InvariantCulture,
+                out ulong incarnation
+            )
             ? new NodeIdentity
             {
                 ClusterId = cluster,

@@ -20,12 +20,14 @@ public sealed class TestQueue : IDisposable
         _services = services;
         _queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
         _server = new TestServer(time);
-        Client = new RaftQueueClient(new RaftQueueClientOptions
-        {
-            Servers = [new Uri("http://test-queue.invalid/")],
-            Handler = _server,
-            EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
-        });
+        Client = new RaftQueueClient(
+            new RaftQueueClientOptions
+            {
+                Servers = [new Uri("http://test-queue.invalid/")],
+                Handler = _server,
+                EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
+            }
+        );
     }
 
     /// <summary>
@@ -69,7 +71,9 @@ public sealed class TestQueue : IDisposable
         for (; _server.Lease() is { } run; runs++)
         {
             JobHandlers.Registration handler = _queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
-                ?? throw new InvalidOperationException($"No handler is registered for jobs of type {run.Job.Type ?? "null"} in queue {run.Job.Queue}.");
+                ?? throw new InvalidOperationException(
+                    $"No handler is registered for jobs of type {run.Job.Type ?? "null"} in queue {run.Job.Queue}."
+                );
             JobOutcome outcome = await HandleAsync(handler, run, cancellationToken).ConfigureAwait(false);
             while (_server.TryFinish(run, outcome) is { } refusal)
                 outcome = await Client.WithRejectedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);
@@ -85,7 +89,12 @@ public sealed class TestQueue : IDisposable
     {
         try
         {
-            return await Client.WithFollowUpsAsync(run, await JobHandlers.HandleAsync(handler, _services, run, cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+            return await Client
+                .WithFollowUpsAsync(
+                    run,
+                    await JobHandlers.HandleAsync(handler, _services, run, cancellationToken).ConfigureAwait(false)
+                )
+                .ConfigureAwait(false);
         }
         catch (Exception exception) when (!cancellationToken.IsCancellationRequested)
         {

@@ -17,7 +17,13 @@ public static class TestQueueServices
     public static IServiceCollection AddTestQueue(this IServiceCollection services)
     {
         services.RemoveAll<RaftQueueClient>();
-        foreach (ServiceDescriptor workers in services.Where(service => service.ServiceType == typeof(IHostedService) && service.ImplementationType == typeof(JobWorkers)).ToArray())
+        foreach (
+            ServiceDescriptor workers in services
+                .Where(service =>
+                    service.ServiceType == typeof(IHostedService) && service.ImplementationType == typeof(JobWorkers)
+                )
+                .ToArray()
+        )
             services.Remove(workers);
         services.AddSingleton(provider => new TestQueue(provider, provider.GetService<TimeProvider>() ?? TimeProvider.System));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);

@@ -49,7 +49,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     {
         get
         {
-            lock (_lock) return [.. _entries.Select(entry => entry.Job)];
+            lock (_lock)
+                return [.. _entries.Select(entry => entry.Job)];
         }
     }
 
@@ -57,7 +58,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     {
         get
         {
-            lock (_lock) return _schedules.ToImmutableDictionary(StringComparer.Ordinal);
+            lock (_lock)
+                return _schedules.ToImmutableDictionary(StringComparer.Ordinal);
         }
     }
 
@@ -67,11 +69,17 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         DateTimeOffset now = time.GetUtcNow();
         lock (_lock)
         {
-            Entry? next = _entries.Where(entry => entry.Job.State is JobState.Ready or JobState.Scheduled && entry.Job.RunAt <= now)
-                .Where(entry => entry.HoldsGroup || !_entries.Exists(other => other.HoldsGroup && GroupOf(other) == GroupOf(entry)))
-                .OrderBy(entry => entry.Job.RunAt).DistinctBy(GroupOf)
-                .OrderByDescending(entry => entry.Job.Priority).FirstOrDefault();
-            if (next is null) return null;
+            Entry? next = _entries
+                .Where(entry => entry.Job.State is JobState.Ready or JobState.Scheduled && entry.Job.RunAt <= now)
+                .Where(entry =>
+                    entry.HoldsGroup || !_entries.Exists(other => other.HoldsGroup && GroupOf(other) == GroupOf(entry))
+                )
+                .OrderBy(entry => entry.Job.RunAt)
+                .DistinctBy(GroupOf)
+                .OrderByDescending(entry => entry.Job.Priority)
+                .FirstOrDefault();
+            if (next is null)
+                return null;
             next.HoldsGroup = true;
             int attempt = next.Job.Attempt + 1;
             next.Job = next.Job with
@@ -94,17 +102,24 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         lock (_lock)
         {
             Entry entry = _entries.Single(entry => entry.Job.Id == run.Job.Id);
-            IEnumerable<NewJob> rejecting =
-                outcome.FollowUps?.Where(next => next.Unique?.OnConflict == UniqueConflict.Reject) ?? [];
-            if (rejecting.Any(next => IsHeldByAnother(next, entry.Job, outcome))) return "unique_conflict";
-            if (outcome.FollowUps?.Any(next => !AreDependenciesKnown(next)) == true) return "job_not_found";
+            IEnumerable<NewJob> rejecting = outcome.FollowUps?.Where(next => next.Unique?.OnConflict == UniqueConflict.Reject)
+                ?? [];
+            if (rejecting.Any(next => IsHeldByAnother(next, entry.Job, outcome)))
+                return "unique_conflict";
+            if (outcome.FollowUps?.Any(next => !AreDependenciesKnown(next)) == true)
+                return "job_not_found";
             entry.Run = null;
             entry.HoldsGroup = outcome is not JobOutcome.Repeat;
             Job job = entry.Job;
             entry.Job = outcome switch
             {
                 JobOutcome.Success success => job with { State = JobState.Succeeded, FinishedAt = now, Result = success.Result },
-                JobOutcome.Return back => job with { State = JobState.Scheduled, Attempt = job.Attempt - 1, RunAt = now + (back.Delay ?? TimeSpan.Zero) },
+                JobOutcome.Return back => job with
+                {
+                    State = JobState.Scheduled,
+                    Attempt = job.Attempt - 1,
+                    RunAt = now + (back.Delay ?? TimeSpan.Zero),
+                },
                 JobOutcome.Repeat again => job with
                 {
                     State = JobState.Scheduled,
@@ -113,20 +128,31 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                     RunAt = now + again.Delay,
                     Payload = again.Payload ?? job.Payload,
                 },
-                JobOutcome.Failure failure when failure.Final || job.Attempt >= job.MaxAttempts =>
-                    job with { State = JobState.Dead, FinishedAt = now, Error = failure.Error },
-                JobOutcome.Failure failure =>
-                    job with { State = JobState.Scheduled, Error = failure.Error, RunAt = now + (failure.Delay ?? Backoff(entry.Requested.Retry, job.Attempt)) },
+                JobOutcome.Failure failure when failure.Final || job.Attempt >= job.MaxAttempts => job with
+                {
+                    State = JobState.Dead,
+                    FinishedAt = now,
+                    Error = failure.Error,
+                },
+                JobOutcome.Failure failure => job with
+                {
+                    State = JobState.Scheduled,
+                    Error = failure.Error,
+                    RunAt = now + (failure.Delay ?? Backoff(entry.Requested.Retry, job.Attempt)),
+                },
                 _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
             };
-            if (entry.Job.IsFinished) entry.HoldsGroup = false;
+            if (entry.Job.IsFinished)
+                entry.HoldsGroup = false;
             foreach (NewJob next in outcome.FollowUps ?? [])
             {
-                if (Holder(next.Queue!, next.Unique) is null) Add(next.Queue!, next);
+                if (Holder(next.Queue!, next.Unique) is null)
+                    Add(next.Queue!, next);
             }
 
             // A job is always enqueued after its dependencies, so a single pass also propagates failures transitively.
-            foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked)) EvaluateDependencies(waiting);
+            foreach (Entry waiting in _entries.Where(entry => entry.Job.State == JobState.Blocked))
+                EvaluateDependencies(waiting);
         }
 
         return null;
@@ -137,16 +163,34 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     {
         DateTimeOffset now = time.GetUtcNow();
         Job[] others = [.. entry.DependsOn.Select(other => other.Job)];
-        Job job = entry.Job with { Dependencies = [.. others.Select(other => new JobDependency(other.Id, other.Result) { State = other.State, IsPending = !other.IsFinished })] };
-        Job? failed = entry.Requested.OnDependencyFailure == DependencyFailureBehavior.Run
-            ? null
-            : others.FirstOrDefault(other => other.State is JobState.Dead or JobState.Cancelled);
-        entry.Job = failed is not null ? job with { State = failed.State, Reason = "dependency", FinishedAt = now }
-            : others.All(other => other.IsFinished) ? job with { State = job.RunAt > now ? JobState.Scheduled : JobState.Ready, Reason = null }
+        Job job = entry.Job with
+        {
+            Dependencies =
+            [
+                .. others.Select(other => new JobDependency(other.Id, other.Result)
+                {
+                    State = other.State,
+                    IsPending = !other.IsFinished,
+                }),
+            ],
+        };
+        Job? failed =
+            entry.Requested.OnDependencyFailure == DependencyFailureBehavior.Run
+                ? null
+                : others.FirstOrDefault(other => other.State is JobState.Dead or JobState.Cancelled);
+        entry.Job =
+            failed is not null ? job with { State = failed.State, Reason = "dependency", FinishedAt = now }
+            : others.All(other => other.IsFinished)
+                ? job with
+                {
+                    State = job.RunAt > now ? JobState.Scheduled : JobState.Ready,
+                    Reason = null,
+                }
             : job with { State = JobState.Blocked, Reason = "dependency" };
     }
 
-    private bool AreDependenciesKnown(NewJob job) => job.DependsOn?.All(id => _entries.Exists(entry => entry.Job.Id == id)) != false;
+    private bool AreDependenciesKnown(NewJob job) =>
+        job.DependsOn?.All(id => _entries.Exists(entry => entry.Job.Id == id)) != false;
 
     /// <summary>Returns whether another job holds the follow-up's unique key. A job that succeeds releases its own key.</summary>
     private bool IsHeldByAnother(NewJob next, Job job, JobOutcome outcome) =>
@@ -159,7 +203,9 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         string[] path = [.. request.RequestUri!.AbsolutePath.Trim('/').Split('/').Select(Uri.UnescapeDataString)];
-        byte[] body = request.Content is null ? [] : await request.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+        byte[] body = request.Content is null
+            ? []
+            : await request.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
         lock (_lock)
         {
             return (request.Method.Method, path) switch
@@ -168,11 +214,21 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
                 ("GET", ["v1", "jobs", var id]) => _entries.Find(entry => entry.Job.Id == id) is { } found
                     ? Json(HttpStatusCode.OK, found.Job, ClientJson.Relaxed.Job)
                     : Problem(HttpStatusCode.NotFound, "job_not_found"),
-                ("PUT", ["v1", "schedules", var name]) => PutSchedule(name, JsonSerializer.Deserialize(body, ClientJson.Default.NewSchedule)!),
+                ("PUT", ["v1", "schedules", var name]) => PutSchedule(
+                    name,
+                    JsonSerializer.Deserialize(body, ClientJson.Default.NewSchedule)!
+                ),
                 ("POST", ["v1", "schedules", var name, "run"]) => _schedules.TryGetValue(name, out NewSchedule? schedule)
-                    ? Json(HttpStatusCode.Created, ToEnqueuedJob(Add(schedule.Queue, schedule.Job ?? new NewJob(), name).Job), ClientJson.Relaxed.EnqueuedJob)
+                    ? Json(
+                        HttpStatusCode.Created,
+                        ToEnqueuedJob(Add(schedule.Queue, schedule.Job ?? new NewJob(), name).Job),
+                        ClientJson.Relaxed.EnqueuedJob
+                    )
                     : Problem(HttpStatusCode.NotFound, "schedule_not_found"),
-                _ => throw new NotSupportedException($"The test queue does not support {request.Method} {request.RequestUri.AbsolutePath}. It can only enqueue and read jobs, and create and run schedules."),
+                _ => throw new NotSupportedException(
+                    $"The test queue does not support {request.Method} {request.RequestUri.AbsolutePath}. "
+                        + $"It can only enqueue and read jobs, and create and run schedules."
+                ),
             };
         }
     }
@@ -180,7 +236,9 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     /// <summary>Enqueues the jobs of a request atomically, as a cluster does.</summary>
     private HttpResponseMessage Enqueue(string queue, byte[] body)
     {
-        bool isBatch = JsonDocument.Parse(body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth }).RootElement.TryGetProperty("jobs", out _);
+        bool isBatch = JsonDocument
+            .Parse(body, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth })
+            .RootElement.TryGetProperty("jobs", out _);
         IReadOnlyList<NewJob> jobs = isBatch
             ? JsonSerializer.Deserialize(body, ClientJson.Default.EnqueueBatchRequest)!.Jobs
             : [JsonSerializer.Deserialize(body, ClientJson.Default.NewJob)!];
@@ -189,9 +247,15 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
         var named = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (NewJob requested in jobs)
         {
-            NewJob job = requested with { DependsOn = requested.DependsOn?.Select(id => named.GetValueOrDefault(id, id)).ToArray() };
+            NewJob job = requested with
+            {
+                DependsOn = requested.DependsOn?.Select(id => named.GetValueOrDefault(id, id)).ToArray(),
+            };
             Job? holder = Holder(queue, job.Unique);
-            string? refusal = holder is null ? (AreDependenciesKnown(job) ? null : "job_not_found") : job.Unique!.OnConflict == UniqueConflict.Reject ? "unique_conflict" : null;
+            string? refusal =
+                holder is null ? (AreDependenciesKnown(job) ? null : "job_not_found")
+                : job.Unique!.OnConflict == UniqueConflict.Reject ? "unique_conflict"
+                : null;
             if (refusal is not null)
             {
                 _entries.RemoveRange(before, _entries.Count - before);
@@ -199,7 +263,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             }
 
             results.Add(holder is null ? ToEnqueuedJob(Add(queue, job).Job) : ToEnqueuedJob(holder) with { Duplicate = true });
-            if (job.Ref is not null) named["#" + job.Ref] = results[^1].Id;
+            if (job.Ref is not null)
+                named["#" + job.Ref] = results[^1].Id;
         }
 
         return isBatch
@@ -209,19 +274,36 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
 
     private HttpResponseMessage PutSchedule(string name, NewSchedule schedule)
     {
-        if (schedule.Job is { DependsOn: not null } or { OnDependencyFailure: not null }) return Problem(HttpStatusCode.BadRequest, "invalid_request");
+        if (schedule.Job is { DependsOn: not null } or { OnDependencyFailure: not null })
+            return Problem(HttpStatusCode.BadRequest, "invalid_request");
         _schedules[name] = schedule;
-        return Json(HttpStatusCode.OK, new ScheduleInfo { Name = name, Queue = schedule.Queue, Cron = schedule.Cron, Every = schedule.Every }, ClientJson.Relaxed.ScheduleInfo);
+        return Json(
+            HttpStatusCode.OK,
+            new ScheduleInfo
+            {
+                Name = name,
+                Queue = schedule.Queue,
+                Cron = schedule.Cron,
+                Every = schedule.Every,
+            },
+            ClientJson.Relaxed.ScheduleInfo
+        );
     }
 
     private static EnqueuedJob ToEnqueuedJob(Job job) => new() { Id = job.Id, State = job.State };
 
     private Job? Holder(string queue, UniqueOptions? unique)
     {
-        if (unique is null) return null;
+        if (unique is null)
+            return null;
         if (unique.Until is not (null or UniqueUntil.Finished) || unique.OnConflict == UniqueConflict.Replace)
-            throw new NotSupportedException("The test queue only supports unique keys that are held until the job finishes, and that return or reject duplicates.");
-        return _entries.Find(entry => entry.Job.Queue == queue && entry.Job.UniqueKey == unique.Key && !entry.Job.IsFinished)?.Job;
+            throw new NotSupportedException(
+                "The test queue only supports unique keys that are held until the job finishes, "
+                    + "and that return or reject duplicates."
+            );
+        return _entries
+            .Find(entry => entry.Job.Queue == queue && entry.Job.UniqueKey == unique.Key && !entry.Job.IsFinished)
+            ?.Job;
     }
 
     private Entry Add(string queue, NewJob requested, string? schedule = null)
@@ -231,23 +313,29 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
 
         // NewJob and Job use the same JSON field names, so convert through JSON. The payload is copied separately to keep it
         // unchanged.
-        JsonObject json = JsonSerializer.SerializeToNode(requested with { Payload = null }, ClientJson.Default.NewJob)!.AsObject();
+        JsonObject json = JsonSerializer
+            .SerializeToNode(requested with { Payload = null }, ClientJson.Default.NewJob)!
+            .AsObject();
         json["id"] = $"test-{_entries.Count + 1}";
         json["queue"] = queue;
-        var entry = new Entry(json.Deserialize(ClientJson.Default.Job)! with
-        {
-            State = due > now ? JobState.Scheduled : JobState.Ready,
-            MaxAttempts = requested.MaxAttempts ?? DefaultMaxAttempts,
-            CreatedAt = now,
-            RunAt = due,
-            UniqueKey = requested.Unique?.Key,
-            Payload = requested.Payload,
-            Schedule = schedule,
-        }, requested)
+        var entry = new Entry(
+            json.Deserialize(ClientJson.Default.Job)! with
+            {
+                State = due > now ? JobState.Scheduled : JobState.Ready,
+                MaxAttempts = requested.MaxAttempts ?? DefaultMaxAttempts,
+                CreatedAt = now,
+                RunAt = due,
+                UniqueKey = requested.Unique?.Key,
+                Payload = requested.Payload,
+                Schedule = schedule,
+            },
+            requested
+        )
         {
             DependsOn = [.. (requested.DependsOn ?? []).Select(id => _entries.First(entry => entry.Job.Id == id))],
         };
-        if (entry.DependsOn.Count > 0) EvaluateDependencies(entry);
+        if (entry.DependsOn.Count > 0)
+            EvaluateDependencies(entry);
         _entries.Add(entry);
         return entry;
     }

@@ -63,5 +63,10 @@ public sealed record TransportOptions
     /// on a thread pool thread, which terminates the process.
     /// </summary>
     public Action<Exception> OnBug { get; init; } =
-        static exception => ThreadPool.QueueUserWorkItem(static bug => throw new InvariantViolationException("The peer network failed.", bug), exception, preferLocal: false);
+        static exception =>
+            ThreadPool.QueueUserWorkItem(
+                static bug => throw new InvariantViolationException("The peer network failed.", bug),
+                exception,
+                preferLocal: false
+            );
 }

@@ -9,19 +9,23 @@ namespace RaftQueue.Architecture.Tests;
 public sealed partial class BannedCallTests
 {
     internal static readonly string[] PureProjects =
-        ["RaftQueue.Consensus", "RaftQueue.Jobs", "RaftQueue.MessagePack", "RaftQueue.Pages", "RaftQueue.Runtime", "RaftQueue.Storage"];
+    [
+        "RaftQueue.Consensus",
+        "RaftQueue.Jobs",
+        "RaftQueue.MessagePack",
+        "RaftQueue.Pages",
+        "RaftQueue.Runtime",
+        "RaftQueue.Storage",
+    ];
 
     [Fact]
-    public void PureProjectsUseNoClockRandomnessOrThreads() =>
-        Assert.Empty(Find(PureProjects, AmbientCalls()));
+    public void PureProjectsUseNoClockRandomnessOrThreads() => Assert.Empty(Find(PureProjects, AmbientCalls()));
 
     [Fact]
-    public void PureProjectsDoNotSuppressTheAnalyzer() =>
-        Assert.Empty(Find(PureProjects, AnalyzerSuppression()));
+    public void PureProjectsDoNotSuppressTheAnalyzer() => Assert.Empty(Find(PureProjects, AnalyzerSuppression()));
 
     [Fact]
-    public void ApplyUsesNoFloatingPoint() =>
-        Assert.Empty(Find(["RaftQueue.Jobs"], FloatingPoint()));
+    public void ApplyUsesNoFloatingPoint() => Assert.Empty(Find(["RaftQueue.Jobs"], FloatingPoint()));
 
     [Fact]
     public void NothingInSourceUsesTheSyncCallsThatHideErrors() =>
@@ -30,7 +34,11 @@ public sealed partial class BannedCallTests
     /// <summary>An empty catch block is allowed only with an exception filter and a comment that gives the reason.</summary>
     [Fact]
     public void NothingInSourceSwallowsAnException() =>
-        Assert.Empty(Find([.. Repository.Projects], EmptyCatch(), (code, text) => !code.Contains("when", StringComparison.Ordinal) || !text.Contains("//", StringComparison.Ordinal)));
+        Assert.Empty(
+            Find([.. Repository.Projects], EmptyCatch(), (code, text) =>
+                !code.Contains("when", StringComparison.Ordinal) || !text.Contains("//", StringComparison.Ordinal)
+            )
+        );
 
     [Theory]
     [InlineData("var now = DateTime.UtcNow;")]
@@ -73,7 +81,8 @@ public sealed partial class BannedCallTests
             string code = CodeText.WithoutComments(text);
             foreach (Match match in banned.Matches(code))
             {
-                if (isViolation is not null && !isViolation(match.Value, text.Substring(match.Index, match.Length))) continue;
+                if (isViolation is not null && !isViolation(match.Value, text.Substring(match.Index, match.Length)))
+                    continue;
                 int line = 1 + code.AsSpan(0, match.Index).Count('\n');
                 found.Add($"{Repository.Relative(file)}:{line}: {match.Value}");
             }
@@ -82,11 +91,13 @@ public sealed partial class BannedCallTests
         return found;
     }
 
-    [GeneratedRegex(@"\bDateTime(Offset)?\.(UtcNow|Now|Today)\b|\bEnvironment\.TickCount|\bStopwatch\b|\bTimeProvider\.System\b"
-        + @"|\bRandom\.Shared\b|\bnew\s+(System\.)?Random\b|\bRandomNumberGenerator\b|\bGuid\.(NewGuid|CreateVersion7)\b|\bHashCode\."
-        + @"|\bTask\.(Run|Delay|Factory)\b|\bnew\s+(System\.)?(Threading\.|Timers\.)?(Timer|PeriodicTimer|Thread)\b"
-        + @"|\bThreadPool\b|\bThread\.Sleep\b|\bParallel\.|\.CancelAfter\b|\.AsParallel\b"
-        + @"|\bnew\s+(System\.Threading\.)?CancellationTokenSource\(\s*[^)\s]")]
+    [GeneratedRegex(
+        @"\bDateTime(Offset)?\.(UtcNow|Now|Today)\b|\bEnvironment\.TickCount|\bStopwatch\b|\bTimeProvider\.System\b"
+            + @"|\bRandom\.Shared\b|\bnew\s+(System\.)?Random\b|\bRandomNumberGenerator\b|\bGuid\.(NewGuid|CreateVersion7)\b|\bHashCode\."
+            + @"|\bTask\.(Run|Delay|Factory)\b|\bnew\s+(System\.)?(Threading\.|Timers\.)?(Timer|PeriodicTimer|Thread)\b"
+            + @"|\bThreadPool\b|\bThread\.Sleep\b|\bParallel\.|\.CancelAfter\b|\.AsParallel\b"
+            + @"|\bnew\s+(System\.Threading\.)?CancellationTokenSource\(\s*[^)\s]"
+    )]
     private static partial Regex AmbientCalls();
 
     [GeneratedRegex(@"#pragma\s+warning\s+disable[^\n]*RS0030|SuppressMessage[^\n]*RS0030")]

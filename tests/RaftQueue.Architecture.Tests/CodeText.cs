@@ -10,7 +10,8 @@ internal static class CodeText
 {
     private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);
 
-    public static CompilationUnitSyntax Parse(string source) => CSharpSyntaxTree.ParseText(source, Options).GetCompilationUnitRoot();
+    public static CompilationUnitSyntax Parse(string source) =>
+        CSharpSyntaxTree.ParseText(source, Options).GetCompilationUnitRoot();
 
     /// <summary>Replaces comments and string contents with spaces, so that all other code keeps its position.</summary>
     public static string WithoutComments(string source)
@@ -19,13 +20,21 @@ internal static class CodeText
         char[] code = source.ToCharArray();
         foreach (SyntaxTrivia trivia in root.DescendantTrivia())
         {
-            if (trivia.Kind() is not (SyntaxKind.WhitespaceTrivia or SyntaxKind.EndOfLineTrivia) && !trivia.IsDirective) Blank(trivia.FullSpan);
+            if (trivia.Kind() is not (SyntaxKind.WhitespaceTrivia or SyntaxKind.EndOfLineTrivia) && !trivia.IsDirective)
+                Blank(trivia.FullSpan);
         }
 
         foreach (SyntaxToken token in root.DescendantTokens())
         {
-            if (token.Kind() is SyntaxKind.StringLiteralToken or SyntaxKind.SingleLineRawStringLiteralToken or SyntaxKind.MultiLineRawStringLiteralToken
-                or SyntaxKind.Utf8StringLiteralToken or SyntaxKind.InterpolatedStringTextToken) Blank(token.Span);
+            if (
+                token.Kind()
+                is SyntaxKind.StringLiteralToken
+                    or SyntaxKind.SingleLineRawStringLiteralToken
+                    or SyntaxKind.MultiLineRawStringLiteralToken
+                    or SyntaxKind.Utf8StringLiteralToken
+                    or SyntaxKind.InterpolatedStringTextToken
+            )
+                Blank(token.Span);
         }
 
         return new string(code);
@@ -34,12 +43,17 @@ internal static class CodeText
         {
             for (int i = span.Start; i < span.End; i++)
             {
-                if (code[i] is not ('\r' or '\n')) code[i] = ' ';
+                if (code[i] is not ('\r' or '\n'))
+                    code[i] = ' ';
             }
         }
     }
 
     /// <summary>Returns the number of code lines in a declaration, excluding blank lines and comments.</summary>
     public static int LinesOf(SyntaxNode declaration) =>
-        declaration.DescendantTokens().Select(token => token.GetLocation().GetLineSpan().StartLinePosition.Line).Distinct().Count();
+        declaration
+            .DescendantTokens()
+            .Select(token => token.GetLocation().GetLineSpan().StartLinePosition.Line)
+            .Distinct()
+            .Count();
 }

@@ -72,7 +72,9 @@ public sealed class GuideTests
         {
             bool isTypes = CodeText.Parse(blocks[number]).Members.All(member => member is TypeDeclarationSyntax);
             bool isMethod = blocks[number].StartsWith("public async Task", StringComparison.Ordinal);
-            string method = isMethod ? $"IBank bank = null!;\n{blocks[number]}" : $"async Task RunAsync({Parameters}) {{\n{blocks[number]}\nawait Task.Yield(); }}";
+            string method = isMethod
+                ? $"IBank bank = null!;\n{blocks[number]}"
+                : $"async Task RunAsync({Parameters}) {{\n{blocks[number]}\nawait Task.Yield(); }}";
             source.AppendLine(isTypes ? blocks[number] : $"class Block{number} {{ {method} }}");
         }
 
@@ -81,8 +83,14 @@ public sealed class GuideTests
             "guide",
             [CSharpSyntaxTree.ParseText(ImplicitUsings), CSharpSyntaxTree.ParseText(source.ToString())],
             assemblies.Select(assembly => MetadataReference.CreateFromFile(assembly)),
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
-        Assert.Empty(compilation.GetDiagnostics().Where(diagnostic => diagnostic.Severity == DiagnosticSeverity.Error).Select(Text));
+            new CSharpCompilationOptions(
+                OutputKind.DynamicallyLinkedLibrary,
+                nullableContextOptions: NullableContextOptions.Enable
+            )
+        );
+        Assert.Empty(
+            compilation.GetDiagnostics().Where(diagnostic => diagnostic.Severity == DiagnosticSeverity.Error).Select(Text)
+        );
     }
 
     private static string Text(Diagnostic error) =>

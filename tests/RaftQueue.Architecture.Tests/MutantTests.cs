@@ -20,12 +20,14 @@ public sealed class MutantTests
     public void MutantPatchesApply()
     {
         string[] patches = Directory.GetFiles(Path.Combine(Repository.Root, "jepsen-style-tests/mutants/patches"), "*.patch");
-        using Process git = Process.Start(new ProcessStartInfo("git", ["apply", "--check", .. patches])
-        {
-            WorkingDirectory = Repository.Root,
-            UseShellExecute = false,
-            RedirectStandardError = true,
-        })!;
+        using Process git = Process.Start(
+            new ProcessStartInfo("git", ["apply", "--check", .. patches])
+            {
+                WorkingDirectory = Repository.Root,
+                UseShellExecute = false,
+                RedirectStandardError = true,
+            }
+        )!;
         string errors = git.StandardError.ReadToEnd();
         git.WaitForExit();
         Assert.True(git.ExitCode == 0, $"{errors}jepsen-style-tests/mutants/apply.sh explains how to update the mutant patches");

@@ -12,7 +12,15 @@ public sealed class ReferenceTests
     /// </summary>
     private static readonly Dictionary<string, string[]> AllowedPackages = new(StringComparer.Ordinal)
     {
-        ["RaftQueue"] = ["Microsoft.Extensions.DependencyInjection.Abstractions", "Microsoft.Extensions.Logging.Abstractions", "MySqlConnector", "Npgsql", "Spectre.Console", "System.CommandLine"],
+        ["RaftQueue"] =
+        [
+            "Microsoft.Extensions.DependencyInjection.Abstractions",
+            "Microsoft.Extensions.Logging.Abstractions",
+            "MySqlConnector",
+            "Npgsql",
+            "Spectre.Console",
+            "System.CommandLine",
+        ],
         ["RaftQueue.Extensions.Hosting"] = ["Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Extensions.Hosting"],
         ["RaftQueue.Import"] = ["StackExchange.Redis"],
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
@@ -26,7 +34,8 @@ public sealed class ReferenceTests
     public static TheoryData<string> Projects()
     {
         var projects = new TheoryData<string>();
-        foreach (string projectName in ProjectGraph.Direct.Keys) projects.Add(projectName);
+        foreach (string projectName in ProjectGraph.Direct.Keys)
+            projects.Add(projectName);
         return projects;
     }
 
@@ -39,7 +48,8 @@ public sealed class ReferenceTests
     public void ProjectFileHasExactlyTheAllowedReferences(string projectName)
     {
         XDocument project = Load(projectName);
-        IEnumerable<string> named = project.Descendants("ProjectReference")
+        IEnumerable<string> named = project
+            .Descendants("ProjectReference")
             .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')));
         Assert.Equal(ProjectGraph.Direct[projectName].Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
     }
@@ -48,7 +58,9 @@ public sealed class ReferenceTests
     [MemberData(nameof(Projects))]
     public void ProjectFileUsesOnlyAllowedPackages(string projectName)
     {
-        IEnumerable<string> packages = Load(projectName).Descendants("PackageReference").Select(reference => reference.Attribute("Include")!.Value);
+        IEnumerable<string> packages = Load(projectName)
+            .Descendants("PackageReference")
+            .Select(reference => reference.Attribute("Include")!.Value);
         Assert.Empty(packages.Except(AllowedPackages.GetValueOrDefault(projectName, []), StringComparer.Ordinal));
     }
 
@@ -67,12 +79,19 @@ public sealed class ReferenceTests
     [MemberData(nameof(Projects))]
     public void OnlyTheServerAndTheCommandMayTouchAspNetCore(string projectName)
     {
-        if (projectName is "RaftQueue.Server" or "RaftQueue") return;
-        bool mayUseExtensions = projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Testing" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
-        Assert.DoesNotContain(
-            AssemblyReferences(projectName),
-            name => name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
-                || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal)));
+        if (projectName is "RaftQueue.Server" or "RaftQueue")
+            return;
+        bool mayUseExtensions =
+            projectName
+            is "RaftQueue.Extensions.Hosting"
+                or "RaftQueue.Testing"
+                or "RaftQueue.Outbox"
+                or "RaftQueue.JobService"
+                or "RaftQueue.Faktory";
+        Assert.DoesNotContain(AssemblyReferences(projectName), name =>
+            name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
+            || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal))
+        );
     }
 
     /// <summary>
@@ -81,8 +100,11 @@ public sealed class ReferenceTests
     [Fact]
     public void OnlyThreeFoldersOfTheServerNameHttpTypes() =>
         Assert.DoesNotContain(
-            Repository.CSharpFiles("src/RaftQueue.Server").Where(file => File.ReadAllText(file).Contains("using Microsoft.AspNetCore", StringComparison.Ordinal)),
-            file => Repository.Relative(file).Split(Path.DirectorySeparatorChar)[2] is not ("Http" or "Endpoints" or "Hosting"));
+            Repository
+                .CSharpFiles("src/RaftQueue.Server")
+                .Where(file => File.ReadAllText(file).Contains("using Microsoft.AspNetCore", StringComparison.Ordinal)),
+            file => Repository.Relative(file).Split(Path.DirectorySeparatorChar)[2] is not ("Http" or "Endpoints" or "Hosting")
+        );
 
     [Fact]
     public void JobsAndConsensusDoNotSeeEachOther()
@@ -107,13 +129,24 @@ public sealed class ReferenceTests
     [Fact]
     public void ClientLibrariesRequireNoPatchVersionOfAPackage()
     {
-        Dictionary<string, string> versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props")).Descendants("PackageVersion")
-            .ToDictionary(package => package.Attribute("Include")!.Value, package => package.Attribute("Version")!.Value, StringComparer.Ordinal);
-        string[] packages = [.. AllowedPackages["RaftQueue.Extensions.Hosting"], .. AllowedPackages["RaftQueue.Outbox.EntityFrameworkCore"]];
+        Dictionary<string, string> versions = XDocument
+            .Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
+            .Descendants("PackageVersion")
+            .ToDictionary(
+                package => package.Attribute("Include")!.Value,
+                package => package.Attribute("Version")!.Value,
+                StringComparer.Ordinal
+            );
+        string[] packages =
+        [
+            .. AllowedPackages["RaftQueue.Extensions.Hosting"],
+            .. AllowedPackages["RaftQueue.Outbox.EntityFrameworkCore"],
+        ];
         Assert.All(packages, package => Assert.EndsWith(".0.0", versions[package], StringComparison.Ordinal));
     }
 
-    private static XDocument Load(string projectName) => XDocument.Load(Path.Combine(Repository.Source, projectName, projectName + ".csproj"));
+    private static XDocument Load(string projectName) =>
+        XDocument.Load(Path.Combine(Repository.Source, projectName, projectName + ".csproj"));
 
     private static IReadOnlyList<string> AssemblyReferences(string projectName)
     {

@@ -9,20 +9,30 @@ internal static class Repository
 
     /// <summary>The sorted names of the projects under src.</summary>
     public static IReadOnlyList<string> Projects { get; } =
-        [.. Directory.GetDirectories(Source).Select(directory => Path.GetFileName(directory)!).Order(StringComparer.Ordinal)];
+    [.. Directory.GetDirectories(Source).Select(directory => Path.GetFileName(directory)!).Order(StringComparer.Ordinal)];
 
     /// <summary>The C# files under a directory of the repository, without build output.</summary>
     public static IReadOnlyList<string> CSharpFiles(params string[] directories) =>
-        [.. directories
-            .Select(directory => Path.Combine(Root, directory))
-            .Where(Directory.Exists)
-            .SelectMany(directory => Directory.EnumerateFiles(directory, "*.cs", SearchOption.AllDirectories))
-            .Where(file => !IsBuildOutput(file))
-            .Order(StringComparer.Ordinal)];
+        [
+            .. directories
+                .Select(directory => Path.Combine(Root, directory))
+                .Where(Directory.Exists)
+                .SelectMany(directory => Directory.EnumerateFiles(directory, "*.cs", SearchOption.AllDirectories))
+                .Where(file => !IsBuildOutput(file))
+                .Order(StringComparer.Ordinal),
+        ];
 
     /// <summary>Returns the path of a project's assembly. Executables are named after their commands.</summary>
     public static string AssemblyOf(string project) =>
-        Path.Combine(AppContext.BaseDirectory, project switch { "RaftQueue" => "raftqueue", "RaftQueue.Kafka" => "raftqueue-kafka", _ => project } + ".dll");
+        Path.Combine(
+            AppContext.BaseDirectory,
+            project switch
+            {
+                "RaftQueue" => "raftqueue",
+                "RaftQueue.Kafka" => "raftqueue-kafka",
+                _ => project,
+            } + ".dll"
+        );
 
     public static string Relative(string file) => Path.GetRelativePath(Root, file);
 
@@ -36,7 +46,8 @@ internal static class Repository
     {
         for (DirectoryInfo? directory = new(AppContext.BaseDirectory); directory is not null; directory = directory.Parent)
         {
-            if (File.Exists(Path.Combine(directory.FullName, "RaftQueue.sln"))) return directory.FullName;
+            if (File.Exists(Path.Combine(directory.FullName, "RaftQueue.sln")))
+                return directory.FullName;
         }
 
         throw new InvalidOperationException($"No RaftQueue.sln above {AppContext.BaseDirectory}.");

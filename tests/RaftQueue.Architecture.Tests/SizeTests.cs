@@ -13,28 +13,61 @@ public sealed class SizeTests
 
     [Fact]
     public void FilesAreShort() =>
-        Assert.Empty(Repository.CSharpFiles(SourceDirectories)
-            .Select(file => (File: Repository.Relative(file), Lines: File.ReadLines(file).Count()))
-            .Where(found => found.Lines > MaxFileLines)
-            .Select(found => $"{found.File}: {found.Lines} lines"));
+        Assert.Empty(
+            Repository
+                .CSharpFiles(SourceDirectories)
+                .Select(file => (File: Repository.Relative(file), Lines: File.ReadLines(file).Count()))
+                .Where(found => found.Lines > MaxFileLines)
+                .Select(found => $"{found.File}: {found.Lines} lines")
+        );
 
     [Fact]
     public void MethodsAreShort() =>
-        Assert.Empty(Repository.CSharpFiles(SourceDirectories)
-            .SelectMany(file => CodeText.Parse(File.ReadAllText(file)).DescendantNodes().OfType<BaseMethodDeclarationSyntax>().Select(method => (File: Repository.Relative(file), Method: method)))
-            .Select(found => (found.File, Line: found.Method.GetLocation().GetLineSpan().StartLinePosition.Line + 1, Lines: CodeText.LinesOf(found.Method)))
-            .Where(found => found.Lines > MaxMethodLines)
-            .Select(found => $"{found.File}:{found.Line}: {found.Lines} lines"));
+        Assert.Empty(
+            Repository
+                .CSharpFiles(SourceDirectories)
+                .SelectMany(file =>
+                    CodeText
+                        .Parse(File.ReadAllText(file))
+                        .DescendantNodes()
+                        .OfType<BaseMethodDeclarationSyntax>()
+                        .Select(method => (File: Repository.Relative(file), Method: method))
+                )
+                .Select(found =>
+                    (
+                        found.File,
+                        Line: found.Method.GetLocation().GetLineSpan().StartLinePosition.Line + 1,
+                        Lines: CodeText.LinesOf(found.Method)
+                    )
+                )
+                .Where(found => found.Lines > MaxMethodLines)
+                .Select(found => $"{found.File}:{found.Line}: {found.Lines} lines")
+        );
 
     [Fact]
     public void AFileHoldsOnePublicType() =>
-        Assert.Empty(Repository.CSharpFiles("src")
-            .Select(file => (File: Repository.Relative(file), Types: PublicTypes(file)))
-            .Where(found => found.Types.Count > 1)
-            .Select(found => $"{found.File}: {string.Join(", ", found.Types)}"));
+        Assert.Empty(
+            Repository
+                .CSharpFiles("src")
+                .Select(file => (File: Repository.Relative(file), Types: PublicTypes(file)))
+                .Where(found => found.Types.Count > 1)
+                .Select(found => $"{found.File}: {string.Join(", ", found.Types)}")
+        );
 
     private static List<string> PublicTypes(string file) =>
-        [.. CodeText.Parse(File.ReadAllText(file)).DescendantNodes(node => node is not TypeDeclarationSyntax).OfType<MemberDeclarationSyntax>()
-            .Where(member => member is BaseTypeDeclarationSyntax or DelegateDeclarationSyntax && member.Modifiers.Any(SyntaxKind.PublicKeyword))
-            .Select(member => member is BaseTypeDeclarationSyntax type ? type.Identifier.Text : ((DelegateDeclarationSyntax)member).Identifier.Text)];
+        [
+            .. CodeText
+                .Parse(File.ReadAllText(file))
+                .DescendantNodes(node => node is not TypeDeclarationSyntax)
+                .OfType<MemberDeclarationSyntax>()
+                .Where(member =>
+                    member is BaseTypeDeclarationSyntax or DelegateDeclarationSyntax
+                    && member.Modifiers.Any(SyntaxKind.PublicKeyword)
+                )
+                .Select(member =>
+                    member is BaseTypeDeclarationSyntax type
+                        ? type.Identifier.Text
+                        : ((DelegateDeclarationSyntax)member).Identifier.Text
+                ),
+        ];
 }

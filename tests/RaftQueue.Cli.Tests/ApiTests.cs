@@ -29,9 +29,17 @@ public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluste
         JsonElement grant = Assert.Single(leased.Body.GetProperty("jobs").EnumerateArray());
         Assert.Equal(id, grant.GetProperty("id").GetString());
         string token = grant.GetProperty("lease").GetProperty("token").GetString()!;
-        ApiResponse extended = await PostAsync(third, "/v1/leases/extend", $$"""{"extends":[{"token":"{{token}}","leaseMs":60000,"progress":{"half":true} }]}""");
+        ApiResponse extended = await PostAsync(
+            third,
+            "/v1/leases/extend",
+            $$"""{"extends":[{"token":"{{token}}","leaseMs":60000,"progress":{"half":true} }]}"""
+        );
         Assert.Equal("ok", extended.Result(0).GetProperty("status").GetString());
-        ApiResponse acked = await PostAsync(first, "/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}","result":1.50},{"token":"none"}]}""");
+        ApiResponse acked = await PostAsync(
+            first,
+            "/v1/leases/ack",
+            $$"""{"acks":[{"token":"{{token}}","result":1.50},{"token":"none"}]}"""
+        );
         Assert.Equal("ok", acked.Result(0).GetProperty("status").GetString());
         Assert.Equal("lease_lost", acked.Result(1).GetProperty("status").GetString());
         Assert.True(created.Index < leased.Index && leased.Index < extended.Index && extended.Index < acked.Index);
@@ -90,10 +98,20 @@ public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluste
         foreach (int other in new[] { 1, 2, 3 })
         {
             ApiResponse same = await PostAsync(other, path, """{"unique":{"key":"k"}}""");
-            Assert.Equal((HttpStatusCode.OK, id, true), (same.Status, same.Text("id"), same.Body.GetProperty("duplicate").GetBoolean()));
+            Assert.Equal(
+                (HttpStatusCode.OK, id, true),
+                (same.Status, same.Text("id"), same.Body.GetProperty("duplicate").GetBoolean())
+            );
             ApiResponse rejected = await PostAsync(other, path, """{"jobs":[{},{"unique":{"key":"k","onConflict":"reject"}}]}""");
-            Assert.Equal((HttpStatusCode.Conflict, "unique_conflict", id), (rejected.Status, rejected.Text("code"), rejected.Text("jobId")));
-            ApiResponse replaced = await PostAsync(other, path, $$"""{"payload":{{other}},"unique":{"key":"k","onConflict":"replace"} }""");
+            Assert.Equal(
+                (HttpStatusCode.Conflict, "unique_conflict", id),
+                (rejected.Status, rejected.Text("code"), rejected.Text("jobId"))
+            );
+            ApiResponse replaced = await PostAsync(
+                other,
+                path,
+                $$"""{"payload":{{other}},"unique":{"key":"k","onConflict":"replace"} }"""
+            );
             Assert.True(replaced.Body.GetProperty("replaced").GetBoolean());
             Assert.Equal($"{other}", (await GetAsync(node, $"/v1/jobs/{id}")).Body.GetProperty("payload").GetRawText());
         }
@@ -148,13 +166,16 @@ public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluste
 
     private Task<ApiResponse> GetAsync(int node, string path) => SendAsync(node, HttpMethod.Get, path);
 
-    private Task<ApiResponse> PostAsync(int node, string path, string body, string? key = null) => SendAsync(node, HttpMethod.Post, path, body, key);
+    private Task<ApiResponse> PostAsync(int node, string path, string body, string? key = null) =>
+        SendAsync(node, HttpMethod.Post, path, body, key);
 
     private async Task<ApiResponse> SendAsync(int node, HttpMethod method, string path, string? body = null, string? key = null)
     {
         using var request = new HttpRequestMessage(method, new Uri(cluster.Http(node), path));
-        if (body is not null) request.Content = new StringContent(body, Encoding.UTF8, "application/json");
-        if (key is not null) request.Headers.Add("Idempotency-Key", key);
+        if (body is not null)
+            request.Content = new StringContent(body, Encoding.UTF8, "application/json");
+        if (key is not null)
+            request.Headers.Add("Idempotency-Key", key);
         using HttpResponseMessage reply = await Client.SendAsync(request);
         HttpResponseHeaders headers = reply.Headers;
         string index = headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? values) ? values.Single() : "0:0";
@@ -163,7 +184,8 @@ public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluste
             JsonDocument.Parse(await reply.Content.ReadAsStringAsync()).RootElement,
             long.Parse(index.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture),
             headers.Location?.ToString(),
-            headers.Contains("Idempotency-Replayed"));
+            headers.Contains("Idempotency-Replayed")
+        );
     }
 
     private sealed record ApiResponse(HttpStatusCode Status, JsonElement Body, long Index, string? Location, bool IsReplay)

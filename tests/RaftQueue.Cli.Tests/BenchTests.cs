@@ -11,14 +11,31 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     {
         // A node compiles its metrics endpoint on the first request, which on a busy machine takes longer than the bench waits.
         using var http = new HttpClient();
-        for (int node = 1; node <= 3; node++) await http.GetStringAsync(new Uri(cluster.Http(node), "metrics"));
+        for (int node = 1; node <= 3; node++)
+            await http.GetStringAsync(new Uri(cluster.Http(node), "metrics"));
 
-        JsonElement report = await cluster.JsonAsync("bench", "cycle", "--queue", "cycle", "--jobs", "300", "--batch", "30", "--connections", "3");
+        JsonElement report = await cluster.JsonAsync(
+            "bench",
+            "cycle",
+            "--queue",
+            "cycle",
+            "--jobs",
+            "300",
+            "--batch",
+            "30",
+            "--connections",
+            "3"
+        );
         Assert.Equal(300, report.GetProperty("jobs").GetInt64());
         Assert.Equal(10, report.GetProperty("enqueue").GetProperty("count").GetInt64());
-        Assert.Equal(report.GetProperty("enqueue").GetProperty("maxMs").GetDouble(), report.GetProperty("enqueue").GetProperty("p999Ms").GetDouble());
+        Assert.Equal(
+            report.GetProperty("enqueue").GetProperty("maxMs").GetDouble(),
+            report.GetProperty("enqueue").GetProperty("p999Ms").GetDouble()
+        );
         Assert.Single(report.GetProperty("servers").EnumerateArray(), server => server.GetProperty("leads").GetBoolean());
-        Assert.All(report.GetProperty("servers").EnumerateArray(), server => Assert.True(server.GetProperty("cpuMicrosecondsPerJob").GetDouble() > 0));
+        Assert.All(report.GetProperty("servers").EnumerateArray(), server =>
+            Assert.True(server.GetProperty("cpuMicrosecondsPerJob").GetDouble() > 0)
+        );
         Assert.Equal(300, await cluster.CountAsync("cycle", "succeeded"));
         Assert.Equal(0, await cluster.CountAsync("cycle", "ready"));
     }
@@ -29,7 +46,19 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
         await cluster.JsonAsync("bench", "enqueue", "--queue", "later", "--jobs", "200", "--batch", "50", "--delay-over", "30d");
         Assert.Equal(200, await cluster.CountAsync("later", "scheduled"));
         JsonElement report = await cluster.JsonAsync(
-            "bench", "reschedule", "--queue", "later", "--jobs", "400", "--batch", "20", "--connections", "2", "--rate", "2000");
+            "bench",
+            "reschedule",
+            "--queue",
+            "later",
+            "--jobs",
+            "400",
+            "--batch",
+            "20",
+            "--connections",
+            "2",
+            "--rate",
+            "2000"
+        );
         Assert.Equal(400, report.GetProperty("jobs").GetInt64());
         Assert.Equal(20, report.GetProperty("reschedule").GetProperty("count").GetInt64());
         Assert.Equal(2000, report.GetProperty("wantedJobsPerSecond").GetInt64());
@@ -48,7 +77,17 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     public async Task ARunEndsOnTimeEvenIfEveryRequestIsRejected()
     {
         using var server = new RejectingServer();
-        Run.Result result = await Run.ToEndAsync("bench", "enqueue", "--server", server.Address, "--seconds", "0.3", "--connections", "2", "--json");
+        Run.Result result = await Run.ToEndAsync(
+            "bench",
+            "enqueue",
+            "--server",
+            server.Address,
+            "--seconds",
+            "0.3",
+            "--connections",
+            "2",
+            "--json"
+        );
         Assert.Equal(1, result.Code); // no job was processed
         JsonElement report = JsonDocument.Parse(result.Output).RootElement;
         Assert.Equal(0, report.GetProperty("jobs").GetInt64());

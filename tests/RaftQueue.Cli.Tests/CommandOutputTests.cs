@@ -32,17 +32,18 @@ public sealed class CommandOutputTests
         byte[] printed = [.. Enumerable.Range(0, Period).Select(value => (byte)value)];
         Task writing = Task.Run(() =>
         {
-            for (int i = 0; i < times; i++) add(printed);
+            for (int i = 0; i < times; i++)
+                add(printed);
         });
         do
         {
             byte[] seen = copy();
             for (int i = 1; i < seen.Length; i++)
             {
-                if (seen[i] != (seen[i - 1] + 1) % Period) Assert.Fail($"{seen[i - 1]} is followed by {seen[i]} at {i} of {seen.Length}.");
+                if (seen[i] != (seen[i - 1] + 1) % Period)
+                    Assert.Fail($"{seen[i - 1]} is followed by {seen[i]} at {i} of {seen.Length}.");
             }
-        }
-        while (!writing.IsCompleted);
+        } while (!writing.IsCompleted);
         await writing;
     }
 }

@@ -12,14 +12,31 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [Fact]
     public async Task AJobIsEnqueuedProcessedAndShown()
     {
-        string id = (await cluster.CommandAsync("enqueue", "way", """{"n":12345678901234567890,"f":1.0}""", "--priority", "3", "--type", "t", "--tag", "a", "--tag", "b")).Ok();
+        string id = (
+            await cluster.CommandAsync(
+                "enqueue",
+                "way",
+                """{"n":12345678901234567890,"f":1.0}""",
+                "--priority",
+                "3",
+                "--type",
+                "t",
+                "--tag",
+                "a",
+                "--tag",
+                "b"
+            )
+        ).Ok();
         JsonElement job = await cluster.JsonAsync("job", id);
         Assert.Equal("ready", job.GetProperty("state").GetString());
         Assert.Equal("""{"n":12345678901234567890,"f":1.0}""", job.GetProperty("payload").GetRawText());
         Assert.Equal(3, job.GetProperty("priority").GetInt32());
         Assert.Contains("state:      ready", (await cluster.CommandAsync("job", id)).Ok(), StringComparison.Ordinal);
         Assert.Equal($"{id} succeeded", (await cluster.CommandAsync("work", "way", "--once", "--", "cat")).Ok());
-        Assert.Equal("""{"n":12345678901234567890,"f":1.0}""", (await cluster.JsonAsync("job", id)).GetProperty("result").GetRawText());
+        Assert.Equal(
+            """{"n":12345678901234567890,"f":1.0}""",
+            (await cluster.JsonAsync("job", id)).GetProperty("result").GetRawText()
+        );
         Assert.Equal(1, await cluster.CountAsync("way", "succeeded"));
         Assert.Contains("way", (await cluster.CommandAsync("queues")).Ok(), StringComparison.Ordinal);
     }
@@ -28,9 +45,17 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [Trait("Category", "Long")]
     public async Task DependenciesOfAJobAreShown()
     {
-        string[] parts = [(await cluster.CommandAsync("enqueue", "parts", "1")).Ok(), (await cluster.CommandAsync("enqueue", "parts", "2")).Ok()];
+        string[] parts =
+        [
+            (await cluster.CommandAsync("enqueue", "parts", "1")).Ok(),
+            (await cluster.CommandAsync("enqueue", "parts", "2")).Ok(),
+        ];
         string whole = (await cluster.CommandAsync("enqueue", "whole", "--depends-on", parts[0], "--depends-on", parts[1])).Ok();
-        Assert.Contains($"waits for:  {parts[0]}, {parts[1]}", (await cluster.CommandAsync("job", whole)).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"waits for:  {parts[0]}, {parts[1]}",
+            (await cluster.CommandAsync("job", whole)).Ok(),
+            StringComparison.Ordinal
+        );
         Assert.Contains($"awaited by: {whole}", (await cluster.CommandAsync("job", parts[0])).Ok(), StringComparison.Ordinal);
         (await cluster.CommandAsync("job", "cancel", parts[1])).Ok();
         string dead = (await cluster.CommandAsync("job", whole)).Ok();
@@ -65,7 +90,9 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         // On a busy machine a transfer may time out, and an election may follow it.
         await Run.UntilAsync($"node {node} leads", async () =>
             (await cluster.CommandAsync("cluster", "leader", $"{node}")) is { Code: 0 } transfer
-            && transfer.Ok() == $"node {node} leads" && await cluster.LeaderAsync() == node);
+            && transfer.Ok() == $"node {node} leads"
+            && await cluster.LeaderAsync() == node
+        );
         Run.Result invalid = await cluster.CommandAsync("cluster", "leader", "4");
         Assert.Equal(2, invalid.Code);
         Assert.Contains("The members are 1, 2, 3", invalid.Error, StringComparison.Ordinal);
@@ -80,16 +107,29 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         (string http, string peer) = ($"http://127.0.0.1:{port}", $"127.0.0.1:{port + 1}");
         JsonNode settings = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(cluster.Data, "node1.json")))!;
         JsonNode own = settings["RaftQueue"]!;
-        (own["NodeId"], own["Join"], own["DataDirectory"], own["Http"], own["Peer"]) = (4, true, scratch.Path("node4"), http, peer);
+        (own["NodeId"], own["Join"], own["DataDirectory"], own["Http"], own["Peer"]) = (
+            4,
+            true,
+            scratch.Path("node4"),
+            http,
+            peer
+        );
         await File.WriteAllTextAsync(scratch.Path("node4.json"), settings.ToJsonString());
         using Process added = Run.Start(environment: null, "serve", "--config", scratch.Path("node4.json"));
         try
         {
-            Assert.Equal("node 4 is now a voting member", (await cluster.CommandAsync("cluster", "add", "4", "--peer", peer, "--http", http)).Ok());
+            Assert.Equal(
+                "node 4 is now a voting member",
+                (await cluster.CommandAsync("cluster", "add", "4", "--peer", peer, "--http", http)).Ok()
+            );
             Assert.Equal("node 4 leads", (await cluster.CommandAsync("cluster", "leader", "4")).Ok());
             Assert.Equal("node 4 is removed", (await cluster.CommandAsync("cluster", "remove", "4")).Ok());
             Assert.Equal(0, await Run.ExitAsync(added));
-            Assert.Contains("there is no node 4", (await cluster.CommandAsync("cluster", "remove", "4")).Error, StringComparison.Ordinal);
+            Assert.Contains(
+                "there is no node 4",
+                (await cluster.CommandAsync("cluster", "remove", "4")).Error,
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -101,9 +141,13 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task WorkPassesTheJobToTheCommandAndStoresItsResult()
     {
         string id = (await cluster.CommandAsync("enqueue", "text", "two words", "--text")).Ok();
-        const string script = """printf '%s|%s|%s|%s|' "$(cat)" "$1" "$RAFTQUEUE_JOB_ID" "$RAFTQUEUE_ATTEMPT"; test "$RAFTQUEUE_FENCE" -gt 0 && printf fenced""";
+        const string script =
+            """printf '%s|%s|%s|%s|' "$(cat)" "$1" "$RAFTQUEUE_JOB_ID" "$RAFTQUEUE_ATTEMPT"; test "$RAFTQUEUE_FENCE" -gt 0 && printf fenced""";
         (await cluster.CommandAsync("work", "text", "--once", "--", "sh", "-c", script, "sh", "<{}>")).Ok();
-        Assert.Equal($"two words|<two words>|{id}|1|fenced", (await cluster.JsonAsync("job", id)).GetProperty("result").GetString());
+        Assert.Equal(
+            $"two words|<two words>|{id}|1|fenced",
+            (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()
+        );
     }
 
     [Fact]
@@ -140,7 +184,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         SavedWork work = await SavedWork.CreateAsync(client);
         string file = scratch.Path("monday.rq");
         Task<Run.Result> backup = cluster.CommandAsync("backup", file);
-        while (!backup.IsCompleted) await client.EnqueueAsync("busy", new NewJob());
+        while (!backup.IsCompleted)
+            await client.EnqueueAsync("busy", new NewJob());
         (await backup).Ok();
         await work.WatchAsync(client);
         Assert.Equal([file], Directory.GetFiles(scratch.Directory));
@@ -165,7 +210,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
         using Process node = Run.Start(environment: null, "serve", "--config", config);
         await UsageTests.ReadyAsync(port);
-        using (var copy = new RaftQueueClient(new Uri($"http://127.0.0.1:{port}"))) await work.AssertRestoredAsync(copy);
+        using (var copy = new RaftQueueClient(new Uri($"http://127.0.0.1:{port}")))
+            await work.AssertRestoredAsync(copy);
         Run.Signal(node.Id, Run.SigTerm);
         Assert.Equal(0, await Run.ExitAsync(node));
         Assert.Contains("result: sound", (await Run.ToEndAsync("check", scratch.Path("node"))).Ok(), StringComparison.Ordinal);
@@ -177,7 +223,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         string lines = string.Concat(Enumerable.Range(1, 2500).Select(i => $"{i}\n"));
         Run.Result result = await cluster.CommandWithInputAsync(lines, "enqueue", "lines", "-", "--json");
         Assert.Contains("2500 jobs enqueued", result.Error, StringComparison.Ordinal);
-        string[] ids = [.. result.Ok().Split('\n').Select(line => JsonDocument.Parse(line).RootElement.GetProperty("id").GetString()!)];
+        string[] ids =
+        [
+            .. result.Ok().Split('\n').Select(line => JsonDocument.Parse(line).RootElement.GetProperty("id").GetString()!),
+        ];
         Assert.Equal(2500, ids.Distinct().Count());
         Assert.Equal(ids.Order(StringComparer.Ordinal), ids);
         Assert.Equal("1", (await cluster.JsonAsync("job", ids[0])).GetProperty("payload").GetRawText());
@@ -222,7 +271,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal("scheduled", job.GetProperty("state").GetString());
         TimeSpan delay = job.GetProperty("runAt").GetDateTimeOffset() - job.GetProperty("createdAt").GetDateTimeOffset();
         Assert.Equal(TimeSpan.FromMinutes(90), delay);
-        Assert.Equal($"{id} scheduled", (await cluster.CommandAsync("job", "change", id, "two words", "--text", "--priority", "4", "--delay", "2h")).Ok());
+        Assert.Equal(
+            $"{id} scheduled",
+            (await cluster.CommandAsync("job", "change", id, "two words", "--text", "--priority", "4", "--delay", "2h")).Ok()
+        );
         Assert.Equal("two words", (await cluster.JsonAsync("job", id)).GetProperty("payload").GetString());
         Assert.Equal(2, (await cluster.CommandAsync("job", "change", id)).Code);
         Assert.Equal($"{id} cancelled", (await cluster.CommandAsync("job", "cancel", id)).Ok());
@@ -260,7 +312,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         foreach (string id in new[] { dead, waiting })
         {
             JsonElement old = await cluster.JsonAsync("job", id);
-            Assert.Equal(("cancelled", "roomy"), (old.GetProperty("state").GetString(), old.GetProperty("movedTo").GetProperty("queue").GetString()));
+            Assert.Equal(
+                ("cancelled", "roomy"),
+                (old.GetProperty("state").GetString(), old.GetProperty("movedTo").GetProperty("queue").GetString())
+            );
         }
     }
 
@@ -268,9 +323,30 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [Trait("Category", "Long")]
     public async Task ANamedLimitAppliesAcrossQueues()
     {
-        Assert.Equal("provider: 1 at once, 100/s, across all shards", (await cluster.CommandAsync("limits", "set", "provider", "--concurrency", "1", "--rate", "100/s", "--burst", "2", "--scope", "cluster")).Ok());
+        Assert.Equal(
+            "provider: 1 at once, 100/s, across all shards",
+            (
+                await cluster.CommandAsync(
+                    "limits",
+                    "set",
+                    "provider",
+                    "--concurrency",
+                    "1",
+                    "--rate",
+                    "100/s",
+                    "--burst",
+                    "2",
+                    "--scope",
+                    "cluster"
+                )
+            ).Ok()
+        );
         (await cluster.CommandAsync("enqueue", "charges", "1", "--limit", "provider", "--limit", "anything")).Ok();
-        Assert.Contains("payouts: limit provider", (await cluster.CommandAsync("queues", "set", "payouts", "--limit", "provider")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            "payouts: limit provider",
+            (await cluster.CommandAsync("queues", "set", "payouts", "--limit", "provider")).Ok(),
+            StringComparison.Ordinal
+        );
         string held = (await cluster.CommandAsync("enqueue", "payouts", "2")).Ok();
         using var client = new RaftQueueClient(cluster.Http(1));
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
@@ -278,15 +354,31 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Matches("provider +1 at once, 100/s, across all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
         Assert.Equal(
-            new HoldingLimit { Limit = "provider", Jobs = 1 }, Assert.Single((await client.GetQueueAsync("payouts"))!.HeldBy));
+            new HoldingLimit { Limit = "provider", Jobs = 1 },
+            Assert.Single((await client.GetQueueAsync("payouts"))!.HeldBy)
+        );
         Assert.Contains("1 held back by provider", (await cluster.CommandAsync("queues")).Ok(), StringComparison.Ordinal);
-        Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("jobs", "payouts")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            "ready, held back by provider",
+            (await cluster.CommandAsync("jobs", "payouts")).Ok(),
+            StringComparison.Ordinal
+        );
         Assert.Contains("ready, held back by provider", (await cluster.CommandAsync("job", held)).Ok(), StringComparison.Ordinal);
 
         // Settings that are not specified are unchanged.
         JsonElement limit = await cluster.JsonAsync("limits", "set", "provider", "--concurrency", "2");
-        Assert.Equal((2, 2, "cluster"), (limit.GetProperty("concurrency").GetInt32(), limit.GetProperty("rate").GetProperty("burst").GetInt32(), limit.GetProperty("scope").GetString()));
-        Assert.Equal("provider: 2 at once", (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok());
+        Assert.Equal(
+            (2, 2, "cluster"),
+            (
+                limit.GetProperty("concurrency").GetInt32(),
+                limit.GetProperty("rate").GetProperty("burst").GetInt32(),
+                limit.GetProperty("scope").GetString()
+            )
+        );
+        Assert.Equal(
+            "provider: 2 at once",
+            (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok()
+        );
         Assert.Equal("provider", Assert.Single(await client.GetLimitsAsync()).Name);
         (await cluster.CommandAsync("limits", "delete", "provider")).Ok();
         Assert.Equal(1, (await cluster.CommandAsync("limits", "delete", "provider")).Code);
@@ -298,16 +390,21 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task RetryingJobsCanBeListedCountedAndCancelled()
     {
         using var client = new RaftQueueClient(cluster.Http(1));
-        foreach (string payload in new[] { "1", "2", "3" }) (await cluster.CommandAsync("enqueue", "flaky", payload)).Ok();
+        foreach (string payload in new[] { "1", "2", "3" })
+            (await cluster.CommandAsync("enqueue", "flaky", payload)).Ok();
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["flaky"])));
         await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
         (await cluster.CommandAsync("enqueue", "flaky", "4", "--delay", "1h")).Ok();
 
         Assert.Equal(job.Id, (await cluster.JsonAsync("jobs", "flaky", "--retrying")).GetProperty("id").GetString());
         Assert.Matches("RETRYING.*\n(.*\n)*flaky +2 +2 +1 ", (await cluster.CommandAsync("queues")).Ok());
-        Assert.Equal("4", (await cluster.JsonAsync("jobs", "flaky", "--newest", "--limit", "1")).GetProperty("payload").GetRawText());
+        Assert.Equal(
+            "4",
+            (await cluster.JsonAsync("jobs", "flaky", "--newest", "--limit", "1")).GetProperty("payload").GetRawText()
+        );
         List<string> payloads = [];
-        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true)) payloads.Add(listed.Payload!.Value.Text);
+        await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky", Retrying = false }, newestFirst: true))
+            payloads.Add(listed.Payload!.Value.Text);
         Assert.Equal(["4", "3", "2"], payloads);
         await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
@@ -320,7 +417,11 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task ADeadLetteredJobShowsItsDestinationAndOrigin()
     {
         using var http = new HttpClient { BaseAddress = cluster.Http(1) };
-        using var settings = new StringContent("""{"deadLetterQueue":"letters"}""", System.Text.Encoding.UTF8, "application/json");
+        using var settings = new StringContent(
+            """{"deadLetterQueue":"letters"}""",
+            System.Text.Encoding.UTF8,
+            "application/json"
+        );
         (await http.PutAsync(new Uri("v1/queues/dying", UriKind.Relative), settings)).EnsureSuccessStatusCode();
         string id = (await cluster.CommandAsync("enqueue", "dying", "1", "--max-attempts", "1")).Ok();
         await cluster.CommandAsync("work", "dying", "--once", "--", "false");
@@ -328,9 +429,21 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         JobReference letter = (await client.GetJobAsync(id))!.MovedTo!;
         Assert.Equal("letters", letter.Queue);
         Assert.Equal(new JobReference(id, "dying"), (await client.GetJobAsync(letter.Id))!.Origin);
-        Assert.Contains($"moved to:   {letter.Id} in letters", (await cluster.CommandAsync("job", id)).Ok(), StringComparison.Ordinal);
-        Assert.Contains($"origin:     {id} in dying", (await cluster.CommandAsync("job", letter.Id)).Ok(), StringComparison.Ordinal);
-        Assert.Contains("cancelled, now in letters", (await cluster.CommandAsync("jobs", "dying")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"moved to:   {letter.Id} in letters",
+            (await cluster.CommandAsync("job", id)).Ok(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            $"origin:     {id} in dying",
+            (await cluster.CommandAsync("job", letter.Id)).Ok(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "cancelled, now in letters",
+            (await cluster.CommandAsync("jobs", "dying")).Ok(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>This happens in a script with an empty variable: <c>--type="$TYPE"</c>.</summary>
@@ -338,7 +451,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task AnOptionWithAnEmptyValueDoesNotConsumeTheNextArgument()
     {
         string id = (await cluster.CommandAsync("enqueue", "elsewhere", "1", "--type", "named")).Ok();
-        foreach (string empty in new[] { "--type=", "--type:" }) Assert.Equal(2, (await cluster.CommandAsync("jobs", "cancel", empty, "named")).Code);
+        foreach (string empty in new[] { "--type=", "--type:" })
+            Assert.Equal(2, (await cluster.CommandAsync("jobs", "cancel", empty, "named")).Code);
         Assert.Equal("ready", (await cluster.JsonAsync("job", id)).GetProperty("state").GetString());
     }
 
@@ -404,8 +518,17 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         {
             int follower = (await cluster.LeaderAsync() % 3) + 1;
             string shown = (await cluster.CommandAsync("cluster", "--server", cluster.Http(follower).ToString())).Ok();
-            return shown.Contains("leader node", StringComparison.Ordinal) && Enumerable.Range(1, 3).All(node =>
-                Regex.IsMatch(shown, $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ", RegexOptions.None, Run.DefaultTimeout));
+            return shown.Contains("leader node", StringComparison.Ordinal)
+                && Enumerable
+                    .Range(1, 3)
+                    .All(node =>
+                        Regex.IsMatch(
+                            shown,
+                            $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ",
+                            RegexOptions.None,
+                            Run.DefaultTimeout
+                        )
+                    );
         });
     }
 

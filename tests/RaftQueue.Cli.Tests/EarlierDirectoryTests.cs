@@ -47,17 +47,27 @@ public sealed class EarlierDirectoryTests : IDisposable
         {
             Run.Result rejected = await Run.ToEndAsync(command);
             Assert.NotEqual(0, rejected.Code);
-            Assert.Contains("the data directory was created by a version of this program that uses the format", rejected.Output + rejected.Error, StringComparison.Ordinal);
+            Assert.Contains(
+                "the data directory was created by a version of this program that uses the format",
+                rejected.Output + rejected.Error,
+                StringComparison.Ordinal
+            );
         }
 
         Assert.Equal(before, Contents(data));
     }
 
     private static TheoryData<string> DaysIn(string directory) =>
-        [.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, directory)).Select(path => Path.GetFileName(path).Split('.')[0])];
+        [
+            .. Directory
+                .GetFiles(Path.Combine(AppContext.BaseDirectory, directory))
+                .Select(path => Path.GetFileName(path).Split('.')[0]),
+        ];
 
     private static Dictionary<string, string> Contents(string directory) =>
-        Directory.GetFiles(directory, "*", SearchOption.AllDirectories).ToDictionary(path => path, path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))));
+        Directory
+            .GetFiles(directory, "*", SearchOption.AllDirectories)
+            .ToDictionary(path => path, path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))));
 
     private async Task<string> UnpackAsync(string day)
     {
@@ -73,11 +83,15 @@ public sealed class EarlierDirectoryTests : IDisposable
     {
         string address = $"http://127.0.0.1:{_port}";
         string config = _scratch.Path("node.json");
-        await File.WriteAllTextAsync(config, $$"""
+        await File.WriteAllTextAsync(
+            config,
+            $$"""
             { "RaftQueue": {
-                "ClusterId": "earlier", "NodeId": 1, "DataDirectory": "{{data}}", "Http": "{{address}}", "Peer": "127.0.0.1:{{_port + 1}}",
+                "ClusterId": "earlier", "NodeId": 1, "DataDirectory": "{{data}}", "Http": "{{address}}", "Peer": "127.0.0.1:{{_port
+                + 1}}",
                 "Members": [ { "Id": 1, "Peer": "127.0.0.1:{{_port + 1}}", "Http": "{{address}}" } ] } }
-            """);
+            """
+        );
         return config;
     }
 

@@ -14,7 +14,10 @@ public sealed class FaultTests
     [InlineData(true)]
     public async Task NothingConfirmedIsLostByKillingNodes(bool isPortable)
     {
-        var cluster = new LocalCluster { Settings = isPortable ? new Dictionary<string, string> { [Platform.PortableVariable] = "1" } : null };
+        var cluster = new LocalCluster
+        {
+            Settings = isPortable ? new Dictionary<string, string> { [Platform.PortableVariable] = "1" } : null,
+        };
         await cluster.InitializeAsync();
         try
         {
@@ -26,11 +29,13 @@ public sealed class FaultTests
             jobs = await EnqueueAsync(cluster, jobs);
             await KillAsync(cluster, await cluster.LeaderAsync());
             jobs = await EnqueueAsync(cluster, jobs);
-            foreach (int node in new[] { 1, 2, 3 }) Run.Signal(cluster.ProcessOf(node), Run.SigKill);
+            foreach (int node in new[] { 1, 2, 3 })
+                Run.Signal(cluster.ProcessOf(node), Run.SigKill);
             await Run.UntilAsync("the cluster serves again", async () => (await cluster.CommandAsync("queues")).Code == 0);
             Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
             Assert.Equal(0, await cluster.StopAsync(Run.SigTerm));
-            foreach (int node in new[] { 1, 2, 3 }) (await cluster.CommandAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
+            foreach (int node in new[] { 1, 2, 3 })
+                (await cluster.CommandAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
             await cluster.StartAsync();
             Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));
             await AssertCorruptionIsDetectedAsync(cluster);
@@ -48,7 +53,19 @@ public sealed class FaultTests
         await cluster.InitializeAsync();
         try
         {
-            Task<Run.Result> load = cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "6000", "--rate", "1500", "--connections", "4", "--json");
+            Task<Run.Result> load = cluster.CommandAsync(
+                "bench",
+                "enqueue",
+                "--queue",
+                "load",
+                "--jobs",
+                "6000",
+                "--rate",
+                "1500",
+                "--connections",
+                "4",
+                "--json"
+            );
             await Run.UntilAsync("some jobs are enqueued", async () => await cluster.CountAsync("load", "ready") > 100);
             Run.Signal(cluster.ProcessOf(await cluster.LeaderAsync()), Run.SigKill);
             JsonElement report = JsonDocument.Parse((await load).Output).RootElement;
@@ -74,7 +91,9 @@ public sealed class FaultTests
             int before = cluster.ProcessOf(2);
             Run.Signal(before, signal);
             await Run.UntilAsync("node 2 has a new process", () => Task.FromResult(cluster.ProcessOf(2) != before));
-            await Run.UntilAsync("node 2 is ready", async () => (await cluster.CommandAsync("health", $"{cluster.Http(2)}")).Code == 0);
+            await Run.UntilAsync("node 2 is ready", async () =>
+                (await cluster.CommandAsync("health", $"{cluster.Http(2)}")).Code == 0
+            );
         }
         finally
         {
@@ -108,11 +127,30 @@ public sealed class FaultTests
     public async Task ACorruptedPageIsRepairedWithoutASupervisor()
     {
         const long Jobs = 40_000;
-        var cluster = new LocalCluster { Restarts = false, Settings = new Dictionary<string, string> { ["RaftQueue__MemoryBudgetMiB"] = "16" } };
+        var cluster = new LocalCluster
+        {
+            Restarts = false,
+            Settings = new Dictionary<string, string> { ["RaftQueue__MemoryBudgetMiB"] = "16" },
+        };
         await cluster.InitializeAsync();
         try
         {
-            (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", $"{Jobs}", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
+            (
+                await cluster.CommandAsync(
+                    "bench",
+                    "enqueue",
+                    "--queue",
+                    "load",
+                    "--jobs",
+                    $"{Jobs}",
+                    "--batch",
+                    "500",
+                    "--payload-bytes",
+                    "1000",
+                    "--delay-over",
+                    "30d"
+                )
+            ).Ok();
             int node = (await cluster.LeaderAsync() % 3) + 1;
             int process = cluster.ProcessOf(node);
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
@@ -120,7 +158,22 @@ public sealed class FaultTests
             long jobs = Jobs;
             await Run.UntilAsync("the node has restarted itself", async () =>
             {
-                (await cluster.CommandAsync("bench", "enqueue", "--queue", "load", "--jobs", "2000", "--batch", "500", "--payload-bytes", "1000", "--delay-over", "30d")).Ok();
+                (
+                    await cluster.CommandAsync(
+                        "bench",
+                        "enqueue",
+                        "--queue",
+                        "load",
+                        "--jobs",
+                        "2000",
+                        "--batch",
+                        "500",
+                        "--payload-bytes",
+                        "1000",
+                        "--delay-over",
+                        "30d"
+                    )
+                ).Ok();
                 jobs += 2000;
                 return HasRestartedItself(process);
             });
@@ -129,8 +182,11 @@ public sealed class FaultTests
             {
                 try
                 {
-                    using HttpResponseMessage queue = await http.GetAsync(new Uri("v1/queues/load?consistency=stale", UriKind.Relative));
-                    if (!queue.IsSuccessStatusCode) return false;
+                    using HttpResponseMessage queue = await http.GetAsync(
+                        new Uri("v1/queues/load?consistency=stale", UriKind.Relative)
+                    );
+                    if (!queue.IsSuccessStatusCode)
+                        return false;
                     JsonElement found = JsonDocument.Parse(await queue.Content.ReadAsStringAsync()).RootElement;
                     return found.GetProperty("counts").GetProperty("scheduled").GetInt64() == jobs;
                 }
@@ -142,7 +198,9 @@ public sealed class FaultTests
 
             // If the log reached back far enough, the state was rebuilt from it and the corruption remains until the next
             // checkpoint.
-            await Run.UntilAsync("the corruption is gone from the disk", () => Task.FromResult(!File.Exists(Path.Combine(shard, "damaged"))));
+            await Run.UntilAsync("the corruption is gone from the disk", () =>
+                Task.FromResult(!File.Exists(Path.Combine(shard, "damaged")))
+            );
             Assert.Equal(0, await cluster.StopAsync());
             (await Run.ToEndAsync("check", Path.Combine(cluster.Data, $"node{node}"))).Ok();
         }
@@ -169,10 +227,19 @@ public sealed class FaultTests
 
             int port = Scratch.FreePorts(2);
             Run.Result copy = await Run.ToEndAsync(
-                "serve", "--config", $"{original}.json", $"--RaftQueue:DataDirectory={scratch.Path("copy")}",
-                $"--RaftQueue:Http=http://127.0.0.1:{port}", $"--RaftQueue:Peer=127.0.0.1:{port + 1}");
+                "serve",
+                "--config",
+                $"{original}.json",
+                $"--RaftQueue:DataDirectory={scratch.Path("copy")}",
+                $"--RaftQueue:Http=http://127.0.0.1:{port}",
+                $"--RaftQueue:Peer=127.0.0.1:{port + 1}"
+            );
             Assert.Equal(2, copy.Code);
-            Assert.StartsWith($"raftqueue: node {node} is already running at 127.0.0.1:", Assert.Single(copy.ErrorLines), StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"raftqueue: node {node} is already running at 127.0.0.1:",
+                Assert.Single(copy.ErrorLines),
+                StringComparison.Ordinal
+            );
             Assert.True(Run.IsAlive(cluster.ProcessOf(node)));
             jobs = await EnqueueAsync(cluster, jobs);
             Assert.Equal(jobs, await cluster.CountAsync("kept", "ready"));

@@ -36,8 +36,11 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
             await DrainAsync("outlived");
             return waiting.All(response => response.IsCompleted);
         });
-        foreach (Task<HttpStatusCode> response in waiting) Assert.Equal(HttpStatusCode.Created, await response);
-        await Run.UntilAsync("the dead node is back", async () => (await cluster.CommandAsync("health", cluster.Http(leader).ToString())).Code == 0);
+        foreach (Task<HttpStatusCode> response in waiting)
+            Assert.Equal(HttpStatusCode.Created, await response);
+        await Run.UntilAsync("the dead node is back", async () =>
+            (await cluster.CommandAsync("health", cluster.Http(leader).ToString())).Code == 0
+        );
     }
 
     private async Task FillAsync(string queue)
@@ -51,7 +54,10 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
     private async Task<HttpStatusCode> PostAsync(int node, string queue)
     {
         using var body = new StringContent("{}", Encoding.UTF8, "application/json");
-        using HttpResponseMessage reply = await Client.PostAsync(new Uri(cluster.Http(node), $"/v1/queues/{queue}/jobs?waitMs=60000"), body);
+        using HttpResponseMessage reply = await Client.PostAsync(
+            new Uri(cluster.Http(node), $"/v1/queues/{queue}/jobs?waitMs=60000"),
+            body
+        );
         return reply.StatusCode;
     }
 

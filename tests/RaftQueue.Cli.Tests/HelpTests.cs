@@ -17,7 +17,8 @@ public sealed partial class HelpTests
         void Add(Command command, string name)
         {
             names.Add(name);
-            foreach (Command child in command.Subcommands.Where(child => !child.Hidden)) Add(child, $"{name} {child.Name}");
+            foreach (Command child in command.Subcommands.Where(child => !child.Hidden))
+                Add(child, $"{name} {child.Name}");
         }
     }
 
@@ -30,10 +31,15 @@ public sealed partial class HelpTests
         Assert.InRange(examples.Count, 2, 3);
         foreach (string example in examples)
         {
-            string line = example[example.IndexOf("raftqueue", StringComparison.Ordinal)..].Split(" -- ")[0].Split(" | ")[0].Split(" > ")[0].TrimEnd(')');
+            string line = example[example.IndexOf("raftqueue", StringComparison.Ordinal)..]
+                .Split(" -- ")[0]
+                .Split(" | ")[0]
+                .Split(" > ")[0]
+                .TrimEnd(')');
             Assert.StartsWith(command, line, StringComparison.Ordinal);
             string[] words = [.. Word().Matches(line).Skip(1).Select(word => word.Value.Trim('\'', '"'))];
-            if (words[0] != "serve") Assert.Empty(RaftQueueCommand.Build([]).Parse(words).Errors);
+            if (words[0] != "serve")
+                Assert.Empty(RaftQueueCommand.Build([]).Parse(words).Errors);
         }
     }
 
@@ -41,7 +47,11 @@ public sealed partial class HelpTests
     [InlineData("job change", "<ID> [<PAYLOAD>] [options]")]
     [InlineData("jobs retry", "[<QUEUE>] [options]")]
     public async Task UsageHasEachArgumentOnce(string command, string rest) =>
-        Assert.Contains($"Usage:\n  raftqueue {command} {rest}\n", (await Run.ToEndAsync(["help", .. command.Split(' ')])).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"Usage:\n  raftqueue {command} {rest}\n",
+            (await Run.ToEndAsync(["help", .. command.Split(' ')])).Ok(),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task TheHelpPageOfWorkShowsWhereTheCommandGoes()

@@ -31,8 +31,10 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
         public async Task HandleAsync(Mail job, JobContext context, CancellationToken cancellationToken)
         {
             seen.Scopes[scoped] = true;
-            if (context.Attempt <= job.Fails) throw new InvalidOperationException("mailbox full");
-            if (job.To == "nobody") context.Outcome = JobOutcome.Dead("no such address");
+            if (context.Attempt <= job.Fails)
+                throw new InvalidOperationException("mailbox full");
+            if (job.To == "nobody")
+                context.Outcome = JobOutcome.Dead("no such address");
             if (job.To == "slow")
             {
                 seen.Started.SetResult();
@@ -107,7 +109,11 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.Services.AddSingleton<Seen>().AddScoped<Scoped>();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = shutdownTimeout);
-        builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [server ?? cluster.Http(1)], RetryFor = TimeSpan.FromSeconds(server is null ? 30 : 0) });
+        builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions
+        {
+            Servers = [server ?? cluster.Http(1)],
+            RetryFor = TimeSpan.FromSeconds(server is null ? 30 : 0),
+        });
         builder.Services.AddJobHandler<Mail, MailHandler>(queue, worker => worker with { Concurrency = 4 });
         builder.Services.AddJobHandler<Invoice, InvoiceHandler>(queue);
         builder.Services.AddHealthChecks().AddRaftQueue();

@@ -36,14 +36,24 @@ public sealed class ImpostorNodeTests
                 line = await impostor.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException("The impostor exited.");
             }
 
-            await Run.UntilAsync("the impostor responds", async () => (await Run.ToEndAsync("health", $"{cluster.Http(3)}healthz/live")).Code == 0);
+            await Run.UntilAsync("the impostor responds", async () =>
+                (await Run.ToEndAsync("health", $"{cluster.Http(3)}healthz/live")).Code == 0
+            );
             using var http = new HttpClient { BaseAddress = cluster.Http(3) };
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync(new Uri("v1/queues", UriKind.Relative))).StatusCode);
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.PostAsync(new Uri("v1/queues/secrets/purge", UriKind.Relative), null)).StatusCode);
+            Assert.Equal(
+                HttpStatusCode.ServiceUnavailable,
+                (await http.GetAsync(new Uri("v1/queues", UriKind.Relative))).StatusCode
+            );
+            Assert.Equal(
+                HttpStatusCode.ServiceUnavailable,
+                (await http.PostAsync(new Uri("v1/queues/secrets/purge", UriKind.Relative), null)).StatusCode
+            );
             impostor.Kill();
             await impostor.WaitForExitAsync();
             using Process node = Run.Start(environment: null, "serve", "--config", Path.Combine(cluster.Data, "node3.json"));
-            await Run.UntilAsync("the real node 3 is back", async () => (await Run.ToEndAsync("health", $"{cluster.Http(3)}")).Code == 0);
+            await Run.UntilAsync("the real node 3 is back", async () =>
+                (await Run.ToEndAsync("health", $"{cluster.Http(3)}")).Code == 0
+            );
             Assert.Equal(1, await cluster.CountAsync("secrets", "ready"));
             node.Kill();
             await node.WaitForExitAsync();

@@ -24,16 +24,19 @@ public class LocalCluster : IAsyncLifetime
     /// <summary>The access token, or null to allow anonymous access.</summary>
     public string? Token { get; init; }
 
-    public string DevArguments => $"dev --port {_port} --peer-port {_port + 3} --data {Data}{(Restarts ? " --restart" : "")}{(Token is null ? "" : $" --token {Token}")}";
+    public string DevArguments =>
+        $"dev --port {_port} --peer-port {_port + 3} --data "
+        + $"{Data}{(Restarts ? " --restart" : "")}{(Token is null ? "" : $" --token {Token}")}";
 
     /// <summary>The process that supervises the nodes.</summary>
     public Process Dev => _dev ?? throw new InvalidOperationException("The cluster is not running.");
 
-    public IReadOnlyDictionary<string, string> Environment => new Dictionary<string, string>
-    {
-        ["RAFTQUEUE_SERVER"] = string.Join(',', Enumerable.Range(_port, 3).Select(port => $"http://127.0.0.1:{port}")),
-        ["RAFTQUEUE_TOKEN"] = Token ?? "",
-    };
+    public IReadOnlyDictionary<string, string> Environment =>
+        new Dictionary<string, string>
+        {
+            ["RAFTQUEUE_SERVER"] = string.Join(',', Enumerable.Range(_port, 3).Select(port => $"http://127.0.0.1:{port}")),
+            ["RAFTQUEUE_TOKEN"] = Token ?? "",
+        };
 
     /// <summary>Returns a node's HTTP address.</summary>
     public Uri Http(int node) => new($"http://127.0.0.1:{_port + node - 1}/");
@@ -42,7 +45,8 @@ public class LocalCluster : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (_dev is { HasExited: false }) await StopAsync();
+        if (_dev is { HasExited: false })
+            await StopAsync();
         _dev?.Dispose();
         _scratch.Dispose();
     }
@@ -70,17 +74,21 @@ public class LocalCluster : IAsyncLifetime
 
     internal Task<Run.Result> CommandAsync(params string[] arguments) => Run.ToEndAsync(Environment, input: null, arguments);
 
-    internal Task<Run.Result> CommandWithInputAsync(string input, params string[] arguments) => Run.ToEndAsync(Environment, input, arguments);
+    internal Task<Run.Result> CommandWithInputAsync(string input, params string[] arguments) =>
+        Run.ToEndAsync(Environment, input, arguments);
 
     internal async Task<JsonElement> JsonAsync(params string[] arguments) =>
-        JsonDocument.Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 }).RootElement;
+        JsonDocument
+            .Parse((await CommandAsync([.. arguments, "--json"])).Ok(), new JsonDocumentOptions { MaxDepth = 100 })
+            .RootElement;
 
     /// <summary>Returns the id of the node's most recently started process.</summary>
-    public int ProcessOf(int node) => _output
-        .Select(line => line.Split("  process "))
-        .Where(parts => parts.Length == 2 && parts[0] == $"node {node}")
-        .Select(parts => int.TryParse(parts[1], out int process) ? process : 0)
-        .Last(process => process > 0);
+    public int ProcessOf(int node) =>
+        _output
+            .Select(line => line.Split("  process "))
+            .Where(parts => parts.Length == 2 && parts[0] == $"node {node}")
+            .Select(parts => int.TryParse(parts[1], out int process) ? process : 0)
+            .Last(process => process > 0);
 
     /// <summary>Waits for a leader and returns it, as seen by the first node that responds.</summary>
     public async Task<int> LeaderAsync()
@@ -89,7 +97,8 @@ public class LocalCluster : IAsyncLifetime
         await Run.UntilAsync("there is a leader", async () =>
         {
             JsonElement shard = (await JsonAsync("cluster")).GetProperty("shards")[0];
-            return shard.GetProperty("leader").ValueKind == JsonValueKind.Number && (leader = shard.GetProperty("leader").GetInt32()) > 0;
+            return shard.GetProperty("leader").ValueKind == JsonValueKind.Number
+                && (leader = shard.GetProperty("leader").GetInt32()) > 0;
         });
         return leader;
     }
@@ -99,7 +108,8 @@ public class LocalCluster : IAsyncLifetime
         foreach (string line in (await CommandAsync("queues", "--json")).Ok().Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             JsonElement found = JsonDocument.Parse(line).RootElement;
-            if (found.GetProperty("name").GetString() == queue) return found.GetProperty("counts").GetProperty(state).GetInt64();
+            if (found.GetProperty("name").GetString() == queue)
+                return found.GetProperty("counts").GetProperty(state).GetInt64();
         }
 
         return 0;
@@ -107,6 +117,7 @@ public class LocalCluster : IAsyncLifetime
 
     private async Task ReadAsync(StreamReader reader)
     {
-        while (await reader.ReadLineAsync() is { } line) _output.Enqueue(line);
+        while (await reader.ReadLineAsync() is { } line)
+            _output.Enqueue(line);
     }
 }

@@ -17,7 +17,10 @@ public sealed class NodeLogTests
         disk.IsFull = false;
         log.Write("four");
         log.Write("five");
-        Assert.Equal("one\n\n(2 lines are missing: they could not be written)\nfour\nfive\n", Encoding.UTF8.GetString(disk.ToArray()));
+        Assert.Equal(
+            "one\n\n(2 lines are missing: they could not be written)\nfour\nfive\n",
+            Encoding.UTF8.GetString(disk.ToArray())
+        );
     }
 
     private sealed class FullStream : MemoryStream
@@ -26,7 +29,8 @@ public sealed class NodeLogTests
 
         public override void Write(ReadOnlySpan<byte> buffer)
         {
-            if (IsFull) throw new IOException("No space left on device");
+            if (IsFull)
+                throw new IOException("No space left on device");
             base.Write(buffer);
         }
     }

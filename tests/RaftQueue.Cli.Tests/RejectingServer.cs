@@ -39,9 +39,11 @@ internal sealed class RejectingServer : IDisposable
             }
 
             bool isClusterRequest = context.Request.Url!.AbsolutePath == "/v1/cluster";
-            byte[] body = Encoding.UTF8.GetBytes(isClusterRequest
-                ? $$"""{"clusterId":"c","shards":[{"leader":1,"members":[{"id":1,"http":"{{Address}}"}]}]}"""
-                : """{"status":429}""");
+            byte[] body = Encoding.UTF8.GetBytes(
+                isClusterRequest
+                    ? $$"""{"clusterId":"c","shards":[{"leader":1,"members":[{"id":1,"http":"{{Address}}"}]}]}"""
+                    : """{"status":429}"""
+            );
             await context.Request.InputStream.CopyToAsync(Stream.Null);
             context.Response.StatusCode = isClusterRequest ? 200 : 429;
             context.Response.ContentLength64 = body.Length;

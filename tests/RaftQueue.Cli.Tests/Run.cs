@@ -16,7 +16,8 @@ internal static partial class Run
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>CI provides the published program, which is what users run and starts faster because it is precompiled.</summary>
-    private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED") ?? AppContext.BaseDirectory;
+    private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED")
+        ?? AppContext.BaseDirectory;
 
     private static readonly string Binary = Path.Combine(ProgramDirectory, "raftqueue");
 
@@ -34,7 +35,8 @@ internal static partial class Run
         }
     }
 
-    public static Process Start(IReadOnlyDictionary<string, string>? environment, params string[] arguments) => StartProgram(Binary, environment, arguments);
+    public static Process Start(IReadOnlyDictionary<string, string>? environment, params string[] arguments) =>
+        StartProgram(Binary, environment, arguments);
 
     public static Process StartProgram(string program, IReadOnlyDictionary<string, string>? environment, string[] arguments)
     {
@@ -45,27 +47,36 @@ internal static partial class Run
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string argument in arguments) start.ArgumentList.Add(argument);
-        foreach ((string name, string value) in environment ?? new Dictionary<string, string>()) start.Environment[name] = value;
+        foreach (string argument in arguments)
+            start.ArgumentList.Add(argument);
+        foreach ((string name, string value) in environment ?? new Dictionary<string, string>())
+            start.Environment[name] = value;
         return Process.Start(start)!;
     }
 
     /// <summary>Runs a bash script with <c>raftqueue</c> on its PATH.</summary>
     public static Task<Result> ShellAsync(IReadOnlyDictionary<string, string> environment, string script)
     {
-        var found = new Dictionary<string, string>(environment) { ["PATH"] = $"{ProgramDirectory}:{Environment.GetEnvironmentVariable("PATH")}" };
+        var found = new Dictionary<string, string>(environment)
+        {
+            ["PATH"] = $"{ProgramDirectory}:{Environment.GetEnvironmentVariable("PATH")}",
+        };
         return ToEndAsync(StartProgram("bash", found, ["-c", script]), input: null);
     }
 
-    public static Task<Result> ToEndAsync(IReadOnlyDictionary<string, string>? environment, string? input, params string[] arguments) =>
-        ToEndAsync(Start(environment, arguments), input);
+    public static Task<Result> ToEndAsync(
+        IReadOnlyDictionary<string, string>? environment,
+        string? input,
+        params string[] arguments
+    ) => ToEndAsync(Start(environment, arguments), input);
 
     private static async Task<Result> ToEndAsync(Process started, string? input)
     {
         using Process process = started;
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         Task<string> error = process.StandardError.ReadToEndAsync();
-        if (input is not null) await process.StandardInput.WriteAsync(input);
+        if (input is not null)
+            await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
         await ExitAsync(process);
         return new Result(process.ExitCode, await output, await error);
@@ -99,7 +110,8 @@ internal static partial class Run
         long end = Environment.TickCount64 + (long)DefaultTimeout.TotalMilliseconds;
         while (!await condition())
         {
-            if (Environment.TickCount64 > end) throw new TimeoutException($"Timed out waiting until {what}.");
+            if (Environment.TickCount64 > end)
+                throw new TimeoutException($"Timed out waiting until {what}.");
             await Task.Delay(50);
         }
     }

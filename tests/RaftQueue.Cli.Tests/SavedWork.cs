@@ -22,18 +22,33 @@ internal sealed class SavedWork
     public static async Task<SavedWork> CreateAsync(RaftQueueClient client)
     {
         var work = new SavedWork();
-        await client.ChangeQueueAsync(Queue, new QueueSettings { MaxJobs = 1000, Defaults = new JobDefaults { Lease = TimeSpan.FromMinutes(1) } });
+        await client.ChangeQueueAsync(
+            Queue,
+            new QueueSettings
+            {
+                MaxJobs = 1000,
+                Defaults = new JobDefaults { Lease = TimeSpan.FromMinutes(1) },
+            }
+        );
         await client.PutScheduleAsync("saved", new NewSchedule(Queue) { Cron = "0 5 1 1 *", TimeZone = "Europe/Berlin" });
-        for (int i = 0; i < 3; i++) await client.EnqueueAsync(Queue, Job($"{i}"));
+        for (int i = 0; i < 3; i++)
+            await client.EnqueueAsync(Queue, Job($"{i}"));
         IReadOnlyList<Job> leased = await client.LeaseAsync(new LeaseRequest([Queue]) { MaxJobs = 2 });
         await client.AckAsync(leased[0].Lease!.Token!, JsonText.FromString("done"));
         await client.NackAsync(new Nack(leased[1].Lease!.Token!, "broken") { Dead = true });
         await client.CancelAsync((await client.EnqueueAsync(Queue, Job("3"))).Id);
         work._unique = await client.EnqueueAsync(Queue, UniqueJob);
         work._keyed = await client.EnqueueAsync(Queue, Job("4"), idempotencyKey: "once");
-        await client.EnqueueAsync("held", Job("5") with { Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1), Jitter = 0 } });
+        await client.EnqueueAsync(
+            "held",
+            Job("5") with
+            {
+                Retry = new RetryOptions { Base = TimeSpan.FromMilliseconds(1), Jitter = 0 },
+            }
+        );
         work._held = Assert.Single(await client.LeaseAsync(new LeaseRequest(["held"]) { Lease = TimeSpan.FromHours(12) }));
-        foreach (string path in s_paths) work._shown.Add(path, await ShowAsync(client, path));
+        foreach (string path in s_paths)
+            work._shown.Add(path, await ShowAsync(client, path));
         return work;
     }
 
@@ -42,7 +57,8 @@ internal sealed class SavedWork
     {
         await using IAsyncEnumerator<JobEvent> events = client.WatchAsync("watched").GetAsyncEnumerator();
         Task<bool> next = events.MoveNextAsync().AsTask();
-        while (!next.IsCompleted) await client.EnqueueAsync("watched", new NewJob());
+        while (!next.IsCompleted)
+            await client.EnqueueAsync("watched", new NewJob());
         Assert.True(await next);
         _lastEvent = events.Current.Id;
     }
@@ -56,7 +72,8 @@ internal sealed class SavedWork
         Assert.True(await events.MoveNextAsync() && events.Current.IsGap);
         Job? held = await copy.GetJobAsync(_held.Id);
         Assert.True(held!.Version > _held.Version + 1_000_000);
-        foreach (string path in s_paths) Assert.Equal(_shown[path], await ShowAsync(copy, path));
+        foreach (string path in s_paths)
+            Assert.Equal(_shown[path], await ShowAsync(copy, path));
         Job again = Assert.Single(await copy.LeaseAsync(new LeaseRequest(["held"]) { Wait = TimeSpan.FromSeconds(30) }));
         Assert.Equal((_held.Id, 2), (again.Id, again.Attempt));
         Assert.True(again.Lease!.Fence > _held.Lease!.Fence + 1_000_000);
@@ -75,7 +92,8 @@ internal sealed class SavedWork
         using JsonDocument response = await client.GetJsonAsync(path);
         JsonObject shown = JsonObject.Create(response.RootElement)!;
         shown.Remove("oldestReadyAgeMs");
-        foreach (JsonNode? job in shown["jobs"]?.AsArray() ?? []) job!.AsObject().Remove("version");
+        foreach (JsonNode? job in shown["jobs"]?.AsArray() ?? [])
+            job!.AsObject().Remove("version");
         return shown.ToJsonString();
     }
 }

@@ -28,9 +28,11 @@ internal sealed class Scratch : IDisposable
         for (int attempt = 0; attempt < 200; attempt++)
         {
             int block = Random.Shared.Next(15_000 / BlockSize, 31_000 / BlockSize) * BlockSize;
-            if (TryListen(block) is not { } reservation) continue;
+            if (TryListen(block) is not { } reservation)
+                continue;
             Reservations.Add(reservation);
-            if (Enumerable.Range(block + 1, count).All(IsFree)) return block + 1;
+            if (Enumerable.Range(block + 1, count).All(IsFree))
+                return block + 1;
         }
 
         throw new InvalidOperationException($"Could not find {count} consecutive free ports.");

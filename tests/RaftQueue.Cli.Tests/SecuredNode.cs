@@ -35,14 +35,17 @@ public sealed class SecuredNode : IAsyncLifetime
         {
             ["RaftQueue__AdminToken"] = Token,
             ["Kestrel__Certificates__Default__Path"] = _scratch.Path(HasPfx ? "node.pfx" : "node.pem"),
-            [$"Kestrel__Certificates__Default__{(HasPfx ? "Password" : "KeyPath")}"] = HasPfx ? Password : _scratch.Path("node.key"),
+            [$"Kestrel__Certificates__Default__{(HasPfx ? "Password" : "KeyPath")}"] = HasPfx
+                ? Password
+                : _scratch.Path("node.key"),
         };
         _node = Run.Start(environment, "serve", "--config", config);
         _ = _node.StandardOutput.ReadToEndAsync();
         Task<string> error = _node.StandardError.ReadToEndAsync();
         await Run.UntilAsync("the node is ready", async () =>
         {
-            if (_node.HasExited) Assert.Fail(await error);
+            if (_node.HasExited)
+                Assert.Fail(await error);
             return (await Run.ToEndAsync("health", $"{Address}", "--ca", Authority)).Code == 0;
         });
     }
@@ -62,7 +65,8 @@ public sealed class SecuredNode : IAsyncLifetime
     internal Task<Run.Result> CommandAsync(string? token, params string[] arguments)
     {
         var environment = new Dictionary<string, string> { ["RAFTQUEUE_SERVER"] = $"{Address}", ["RAFTQUEUE_CA"] = Authority };
-        if (token is not null) environment["RAFTQUEUE_TOKEN"] = token;
+        if (token is not null)
+            environment["RAFTQUEUE_TOKEN"] = token;
         return Run.ToEndAsync(environment, input: null, arguments);
     }
 
@@ -70,7 +74,9 @@ public sealed class SecuredNode : IAsyncLifetime
     {
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=An authority of our own", authorityKey, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true)
+        );
         DateTimeOffset yesterday = DateTimeOffset.UtcNow.AddDays(-1);
         using X509Certificate2 authority = request.CreateSelfSigned(yesterday, yesterday.AddDays(30));
         File.WriteAllText(Authority, authority.ExportCertificatePem());

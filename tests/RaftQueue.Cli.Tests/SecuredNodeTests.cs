@@ -15,7 +15,11 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
     public async Task CommandsWithTheTokenWork()
     {
         (await node.CommandAsync(SecuredNode.Token, "enqueue", "mail", "\"hello\"")).Ok();
-        Assert.Contains("succeeded", (await node.CommandAsync(SecuredNode.Token, "work", "mail", "--drain", "--", "cat")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            "succeeded",
+            (await node.CommandAsync(SecuredNode.Token, "work", "mail", "--drain", "--", "cat")).Ok(),
+            StringComparison.Ordinal
+        );
         (await node.CommandAsync(null, "queues", "--token", SecuredNode.Token)).Ok();
         (await node.CommandAsync(SecuredNode.Token, "bench", "cycle", "--jobs", "20", "--batch", "10")).Ok();
         (await node.CommandAsync(SecuredNode.Token, "health", $"{node.Address}v1/cluster")).Ok();
@@ -47,9 +51,17 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         Run.Result bench = await Run.ToEndAsync("bench", "--server", $"{node.Address}", "--token", SecuredNode.Token);
         Assert.Equal(1, bench.Code);
         Assert.Contains("certificate", bench.Error, StringComparison.Ordinal);
-        var options = new RaftQueueClientOptions { Servers = [node.Address], Token = SecuredNode.Token, RetryFor = TimeSpan.Zero };
+        var options = new RaftQueueClientOptions
+        {
+            Servers = [node.Address],
+            Token = SecuredNode.Token,
+            RetryFor = TimeSpan.Zero,
+        };
         using var client = new RaftQueueClient(options);
-        Assert.Equal("unreachable", (await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()))).Code);
+        Assert.Equal(
+            "unreachable",
+            (await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()))).Code
+        );
     }
 
     [Fact]
@@ -57,12 +69,19 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
     {
         var authorities = new X509Certificate2Collection();
         authorities.ImportFromPemFile(node.Authority);
-        var options = new RaftQueueClientOptions { Servers = [node.Address], Token = SecuredNode.Token, CertificateAuthorities = authorities };
+        var options = new RaftQueueClientOptions
+        {
+            Servers = [node.Address],
+            Token = SecuredNode.Token,
+            CertificateAuthorities = authorities,
+        };
         using var client = new RaftQueueClient(options);
         EnqueuedJob job = await client.EnqueueAsync("net", new NewJob());
         Assert.NotEmpty(job.Id);
         using var anonymous = new RaftQueueClient(options with { Token = null });
-        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() => anonymous.EnqueueAsync("net", new NewJob()));
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            anonymous.EnqueueAsync("net", new NewJob())
+        );
         Assert.Equal(("unauthorized", 401, false), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
     }
 
@@ -88,7 +107,19 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         int port = Scratch.FreePorts(2);
         string address = $"http://127.0.0.1:{port}";
         using Process dev = Run.Start(
-            environment: null, "dev", "--nodes", "1", "--port", $"{port}", "--peer-port", $"{port + 1}", "--data", scratch.Path("data"), "--token", SecuredNode.Token);
+            environment: null,
+            "dev",
+            "--nodes",
+            "1",
+            "--port",
+            $"{port}",
+            "--peer-port",
+            $"{port + 1}",
+            "--data",
+            scratch.Path("data"),
+            "--token",
+            SecuredNode.Token
+        );
         try
         {
             _ = dev.StandardOutput.ReadToEndAsync();
@@ -115,7 +146,9 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         server.Start();
         Task<Run.Result> running = Run.ToEndAsync([.. command, $"http://{server.LocalEndpoint}", "--token", SecuredNode.Token]);
         using TcpClient connection = await server.AcceptTcpClientAsync().WaitAsync(Run.DefaultTimeout);
-        string reply = $"HTTP/1.1 307 Temporary Redirect\r\nLocation: http://{elsewhere.LocalEndpoint}/\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+        string reply =
+            $"HTTP/1.1 307 Temporary Redirect\r\nLocation: http://{elsewhere.LocalEndpoint}/\r\nContent-Length: 0\r\n"
+            + $"Connection: close\r\n\r\n";
         await connection.GetStream().WriteAsync(Encoding.ASCII.GetBytes(reply));
         Assert.Equal(1, (await running).Code);
         Assert.False(elsewhere.Pending());

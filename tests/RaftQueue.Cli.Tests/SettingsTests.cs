@@ -8,10 +8,39 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
     [Fact]
     public async Task OnlySpecifiedQueueSettingsChange()
     {
-        string all = (await cluster.CommandAsync(
-            "queues", "set", "limited", "--concurrency", "5", "--rate", "10/s", "--burst", "2", "--max-jobs", "1000", "--timeout", "1m", "--max-attempts", "3")).Ok();
+        string all = (
+            await cluster.CommandAsync(
+                "queues",
+                "set",
+                "limited",
+                "--concurrency",
+                "5",
+                "--rate",
+                "10/s",
+                "--burst",
+                "2",
+                "--max-jobs",
+                "1000",
+                "--timeout",
+                "1m",
+                "--max-attempts",
+                "3"
+            )
+        ).Ok();
         Assert.StartsWith("limited: 5 at once, 10/s, 1000 jobs; defaults {", all, StringComparison.Ordinal);
-        string other = (await cluster.CommandAsync("queues", "set", "limited", "--concurrency", "none", "--rate", "3/500ms", "--timeout", "none")).Ok();
+        string other = (
+            await cluster.CommandAsync(
+                "queues",
+                "set",
+                "limited",
+                "--concurrency",
+                "none",
+                "--rate",
+                "3/500ms",
+                "--timeout",
+                "none"
+            )
+        ).Ok();
         Assert.Equal("""limited: 3/500ms, 1000 jobs; defaults {"maxAttempts":3}""", other);
         JsonElement settings = (await cluster.JsonAsync("queues", "set", "limited", "--timeout", "none")).GetProperty("settings");
         Assert.False(settings.TryGetProperty("concurrency", out _));
@@ -39,10 +68,19 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
         Assert.Matches(" 1 job +paused, 1 held back$", await LineAsync("full"));
 
         (await cluster.CommandAsync("queues", "set", "narrow", "--concurrency", "1")).Ok();
-        for (int i = 0; i < 3; i++) (await cluster.CommandAsync("enqueue", "narrow", "1")).Ok();
+        for (int i = 0; i < 3; i++)
+            (await cluster.CommandAsync("enqueue", "narrow", "1")).Ok();
         using var scratch = new Scratch();
         string go = scratch.Path("go");
-        Task<Run.Result> work = cluster.CommandAsync("work", "narrow", "--once", "--", "sh", "-c", $"until test -e {go}; do sleep 0.05; done");
+        Task<Run.Result> work = cluster.CommandAsync(
+            "work",
+            "narrow",
+            "--once",
+            "--",
+            "sh",
+            "-c",
+            $"until test -e {go}; do sleep 0.05; done"
+        );
         await Run.UntilAsync("a job runs", async () => await cluster.CountAsync("narrow", "leased") == 1);
         Assert.Matches(" 1 at once +at its limit, 2 held back$", await LineAsync("narrow"));
         await File.WriteAllTextAsync(go, "");
@@ -54,12 +92,29 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
     public async Task OnlySpecifiedScheduleSettingsChange()
     {
         Assert.Equal(2, (await cluster.CommandAsync("schedules", "set", "report", "--every", "1h")).Code);
-        (await cluster.CommandAsync(
-            "schedules", "set", "report", """{"n":1.0}""", "--cron", "0 5 * * *", "--time-zone", "Europe/Berlin", "--queue", "reports", "--type", "daily", "--overlap", "skip")).Ok();
+        (
+            await cluster.CommandAsync(
+                "schedules",
+                "set",
+                "report",
+                """{"n":1.0}""",
+                "--cron",
+                "0 5 * * *",
+                "--time-zone",
+                "Europe/Berlin",
+                "--queue",
+                "reports",
+                "--type",
+                "daily",
+                "--overlap",
+                "skip"
+            )
+        ).Ok();
         JsonElement before = await cluster.JsonAsync("schedules", "show", "report");
         JsonElement after = await cluster.JsonAsync("schedules", "set", "report", "--priority", "4");
         Assert.Equal("""{"payload":{"n":1.0},"priority":4,"type":"daily"}""", Sorted(after.GetProperty("job")));
-        foreach (string same in new[] { "cron", "timeZone", "queue", "missed", "overlap" }) Assert.Equal(before.GetProperty(same).GetString(), after.GetProperty(same).GetString());
+        foreach (string same in new[] { "cron", "timeZone", "queue", "missed", "overlap" })
+            Assert.Equal(before.GetProperty(same).GetString(), after.GetProperty(same).GetString());
 
         JsonElement every = await cluster.JsonAsync("schedules", "set", "report", "--every", "1h", "--queue", "others");
         Assert.Equal(3_600_000, every.GetProperty("everyMs").GetInt64());
@@ -70,8 +125,17 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
 
     /// <summary>Returns a queue's row in the table.</summary>
     private async Task<string> LineAsync(string queue) =>
-        Assert.Single((await cluster.CommandAsync("queues")).Lines, line => line.StartsWith(queue + " ", StringComparison.Ordinal));
+        Assert.Single((await cluster.CommandAsync("queues")).Lines, line =>
+            line.StartsWith(queue + " ", StringComparison.Ordinal)
+        );
 
     private static string Sorted(JsonElement json) =>
-        "{" + string.Join(',', json.EnumerateObject().OrderBy(member => member.Name, StringComparer.Ordinal).Select(member => $"\"{member.Name}\":{member.Value.GetRawText()}")) + "}";
+        "{"
+        + string.Join(
+            ',',
+            json.EnumerateObject()
+                .OrderBy(member => member.Name, StringComparer.Ordinal)
+                .Select(member => $"\"{member.Name}\":{member.Value.GetRawText()}")
+        )
+        + "}";
 }

@@ -17,12 +17,17 @@ public sealed class SilentClientTests : IDisposable
     public async Task AStalledRequestBodyIsNotLoggedAsAnError()
     {
         string config = _scratch.Path("node.json");
-        await File.WriteAllTextAsync(config, $$"""
+        await File.WriteAllTextAsync(
+            config,
+            $$"""
             { "RaftQueue": {
-                "ClusterId": "silent", "NodeId": 1, "DataDirectory": "{{_scratch.Path("data")}}", "HttpLimits": { "BodyGraceMs": 1100 },
+                "ClusterId": "silent", "NodeId": 1, "DataDirectory": "{{_scratch.Path(
+                "data"
+            )}}", "HttpLimits": { "BodyGraceMs": 1100 },
                 "Http": "http://127.0.0.1:{{_port}}", "Peer": "127.0.0.1:{{_port + 1}}",
                 "Members": [ { "Id": 1, "Peer": "127.0.0.1:{{_port + 1}}", "Http": "http://127.0.0.1:{{_port}}" } ] } }
-            """);
+            """
+        );
         using Process node = Run.Start(environment: null, "serve", "--config", config, "--stop-with-input");
         Task<string> output = node.StandardOutput.ReadToEndAsync();
         Task<string> errors = node.StandardError.ReadToEndAsync();
@@ -37,7 +42,11 @@ public sealed class SilentClientTests : IDisposable
             await client.ConnectAsync("127.0.0.1", _port);
             NetworkStream stream = client.GetStream();
             await stream.WriteAsync(
-                Encoding.ASCII.GetBytes("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100000\r\n\r\n{"));
+                Encoding.ASCII.GetBytes(
+                    "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                        + "Content-Length: 100000\r\n\r\n{"
+                )
+            );
             using var reader = new StreamReader(stream);
             Assert.StartsWith("HTTP/1.1 503", await reader.ReadLineAsync(), StringComparison.Ordinal);
         }

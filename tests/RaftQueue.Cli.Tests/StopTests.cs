@@ -14,12 +14,15 @@ public sealed class StopTests : IDisposable
     public StopTests()
     {
         _config = _scratch.Path("node.json");
-        File.WriteAllText(_config, $$"""
+        File.WriteAllText(
+            _config,
+            $$"""
             { "RaftQueue": {
                 "ClusterId": "stop", "NodeId": 1, "DataDirectory": "{{_scratch.Path("data")}}",
                 "Http": "http://127.0.0.1:{{_port}}", "Peer": "127.0.0.1:{{_port + 1}}",
                 "Members": [ { "Id": 1, "Peer": "127.0.0.1:{{_port + 1}}", "Http": "http://127.0.0.1:{{_port}}" } ] } }
-            """);
+            """
+        );
     }
 
     public void Dispose() => _scratch.Dispose();
@@ -74,7 +77,8 @@ public sealed class StopTests : IDisposable
     {
         var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", _port);
-        const string half = "POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
+        const string half =
+            "POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(half));
         return client;
     }
@@ -84,7 +88,8 @@ public sealed class StopTests : IDisposable
         using var timeout = new CancellationTokenSource(Run.DefaultTimeout);
         while (await process.StandardOutput.ReadLineAsync(timeout.Token) is { } line)
         {
-            if (line.Contains(text, StringComparison.Ordinal)) return;
+            if (line.Contains(text, StringComparison.Ordinal))
+                return;
         }
 
         Assert.Fail($"The node exited without printing \"{text}\".");

@@ -97,7 +97,9 @@ public sealed class UsageTests
         });
         Run.Result result = await Run.ToEndAsync("serve", "--config", config);
         Assert.Equal(1, result.Code);
-        Assert.Contains(result.ErrorLines, line => line.StartsWith($"raftqueue: Http: cannot listen at http://192.0.2.1:{port}", StringComparison.Ordinal));
+        Assert.Contains(result.ErrorLines, line =>
+            line.StartsWith($"raftqueue: Http: cannot listen at http://192.0.2.1:{port}", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -126,8 +128,16 @@ public sealed class UsageTests
         int port = Scratch.FreePorts(2);
         string config = Config(scratch, "cluster", port, settings => settings["HeartbeatMs"] = -1);
         var environment = new Dictionary<string, string> { ["RaftQueue__HeartbeatMs"] = "-2" };
-        Assert.Contains("-2", (await Run.ToEndAsync(environment, input: null, "serve", "--config", config)).Error, StringComparison.Ordinal);
-        Assert.Contains("-3", (await Run.ToEndAsync(environment, input: null, "serve", "--config", config, "--RaftQueue:HeartbeatMs=-3")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "-2",
+            (await Run.ToEndAsync(environment, input: null, "serve", "--config", config)).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "-3",
+            (await Run.ToEndAsync(environment, input: null, "serve", "--config", config, "--RaftQueue:HeartbeatMs=-3")).Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -135,7 +145,21 @@ public sealed class UsageTests
     {
         Run.Result help = await Run.ToEndAsync("--help");
         Assert.Equal(0, help.Code);
-        foreach (string command in new[] { "dev", "serve", "enqueue", "work", "job", "queues", "cluster", "backup", "restore", "check" })
+        foreach (
+            string command in new[]
+            {
+                "dev",
+                "serve",
+                "enqueue",
+                "work",
+                "job",
+                "queues",
+                "cluster",
+                "backup",
+                "restore",
+                "check",
+            }
+        )
         {
             Assert.Contains(command, help.Output, StringComparison.Ordinal);
         }
@@ -150,11 +174,31 @@ public sealed class UsageTests
         int port = Scratch.FreePorts(6);
         using var other = new TcpListener(IPAddress.Loopback, port + 1);
         other.Start();
-        Run.Result dev = await Run.ToEndAsync("dev", "--port", $"{port}", "--peer-port", $"{port + 3}", "--data", scratch.Path("data"));
+        Run.Result dev = await Run.ToEndAsync(
+            "dev",
+            "--port",
+            $"{port}",
+            "--peer-port",
+            $"{port + 3}",
+            "--data",
+            scratch.Path("data")
+        );
         Assert.Equal(1, dev.Code);
         Assert.Contains($"port {port + 1} is in use", Assert.Single(dev.ErrorLines), StringComparison.Ordinal);
         Assert.Empty(dev.Output);
-        Run.Result faktory = await Run.ToEndAsync("dev", "--port", $"{port + 2}", "--peer-port", $"{port + 5}", "--faktory", $"{port}", "--nodes", "2", "--data", scratch.Path("data"));
+        Run.Result faktory = await Run.ToEndAsync(
+            "dev",
+            "--port",
+            $"{port + 2}",
+            "--peer-port",
+            $"{port + 5}",
+            "--faktory",
+            $"{port}",
+            "--nodes",
+            "2",
+            "--data",
+            scratch.Path("data")
+        );
         Assert.Contains($"port {port + 1} is in use", Assert.Single(faktory.ErrorLines), StringComparison.Ordinal);
         Assert.False(Directory.Exists(scratch.Path("data")));
     }
@@ -167,7 +211,11 @@ public sealed class UsageTests
         using Process enqueue = Run.Start(environment: null, "enqueue", "q", "1", "--server", string.Join(',', servers));
         string? message = await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout);
         Assert.All(servers, server => Assert.Contains(server, message, StringComparison.Ordinal));
-        Assert.Contains("raftqueue dev", await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout), StringComparison.Ordinal);
+        Assert.Contains(
+            "raftqueue dev",
+            await enqueue.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout),
+            StringComparison.Ordinal
+        );
         Assert.False(enqueue.HasExited);
         enqueue.Kill();
     }
@@ -197,7 +245,14 @@ public sealed class UsageTests
             ["DataDirectory"] = scratch.Path("node"),
             ["Http"] = $"http://127.0.0.1:{port}",
             ["Peer"] = $"127.0.0.1:{port + 1}",
-            ["Members"] = new JsonArray(new JsonObject { ["Id"] = 1, ["Peer"] = $"127.0.0.1:{port + 1}", ["Http"] = $"http://127.0.0.1:{port}" }),
+            ["Members"] = new JsonArray(
+                new JsonObject
+                {
+                    ["Id"] = 1,
+                    ["Peer"] = $"127.0.0.1:{port + 1}",
+                    ["Http"] = $"http://127.0.0.1:{port}",
+                }
+            ),
         };
         change?.Invoke(settings);
         string file = scratch.Path($"{cluster}.json");

@@ -22,7 +22,11 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         string id = await EnqueueAsync("much");
         Run.Result work = await cluster.CommandAsync("work", "much", "--once", "--", "sh", "-c", "yes | head -c 3000000");
         Assert.Equal($"{id} succeeded", work.Ok());
-        Assert.Contains(id, Assert.Single(work.ErrorLines, line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains(
+            id,
+            Assert.Single(work.ErrorLines, line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)),
+            StringComparison.Ordinal
+        );
         JsonElement result = (await cluster.JsonAsync("job", id)).GetProperty("result");
         Assert.InRange(result.GetRawText().Length, (1 << 20) - 10, 1 << 20);
         Assert.StartsWith("y\ny\n", result.GetString(), StringComparison.Ordinal);
@@ -35,7 +39,11 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     {
         string id = await EnqueueAsync("lines");
         (await cluster.CommandAsync("work", "lines", "--once", "--", "sh", "-c", "yes | head -c 1000000")).Ok();
-        Assert.StartsWith("y\ny\n", (await cluster.JsonAsync("job", id)).GetProperty("result").GetString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "y\ny\n",
+            (await cluster.JsonAsync("job", id)).GetProperty("result").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <param name="isPortable">Whether the worker avoids Linux-specific system calls, as on Windows and macOS.</param>
@@ -47,7 +55,8 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     {
         string id = await EnqueueAsync("stopped");
         var environment = new Dictionary<string, string>(cluster.Environment);
-        if (isPortable) environment[Platform.PortableVariable] = "1";
+        if (isPortable)
+            environment[Platform.PortableVariable] = "1";
         using Process work = Run.Start(environment, "work", "stopped", "--", "sh", "-c", ScriptWithChild("wait"));
         int left = await ChildProcessIdAsync();
         await StopAsync(work);
@@ -63,7 +72,10 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     public async Task ChildProcessesOfAFailedCommandAreKilled()
     {
         await EnqueueAsync("failed");
-        Assert.Equal(1, (await cluster.CommandAsync("work", "failed", "--once", "--", "sh", "-c", ScriptWithChild("exit 1"))).Code);
+        Assert.Equal(
+            1,
+            (await cluster.CommandAsync("work", "failed", "--once", "--", "sh", "-c", ScriptWithChild("exit 1"))).Code
+        );
         Assert.False(Run.IsAlive(await ChildProcessIdAsync()));
     }
 
@@ -71,12 +83,17 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     public async Task ACommandCanWriteFollowUpJobs()
     {
         await EnqueueAsync("paid");
-        const string Script = """printf '{"queue":"packed",\n "payload":{"order" : 7},"delayMs":60000}' >> "$RAFTQUEUE_THEN"; exit """;
+        const string Script =
+            """printf '{"queue":"packed",\n "payload":{"order" : 7},"delayMs":60000}' >> "$RAFTQUEUE_THEN"; exit """;
         Assert.Equal(1, (await cluster.CommandAsync("work", "paid", "--once", "--", "sh", "-c", Script + "1")).Code);
         Assert.Equal("", (await cluster.CommandAsync("jobs", "packed", "--json")).Ok());
         await EnqueueAsync("paid");
         (await cluster.CommandAsync("work", "paid", "--once", "--", "sh", "-c", Script + "0")).Ok();
-        Assert.Contains("\"state\":\"scheduled\"", (await cluster.CommandAsync("jobs", "packed", "--json")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"state\":\"scheduled\"",
+            (await cluster.CommandAsync("jobs", "packed", "--json")).Ok(),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -92,10 +109,13 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
             exit {{exitCode}}
             """;
         Assert.Equal(exitCode, (await cluster.CommandAsync("work", queue, "--once", "--", "sh", "-c", script)).Code);
-        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json")).Ok()
+        string[] jobs = (await cluster.CommandAsync("jobs", $"after-{queue}", "--json"))
+            .Ok()
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        if (followUp is null) Assert.Empty(jobs);
-        else Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
+        if (followUp is null)
+            Assert.Empty(jobs);
+        else
+            Assert.Contains($"\"type\":\"{followUp}\"", Assert.Single(jobs), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -123,9 +143,24 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     {
         string done = await EnqueueAsync("grace");
         string slow = await EnqueueAsync("grace");
-        string script = $"""echo $$ >> {_scratch.Path("left")}; test "$RAFTQUEUE_JOB_ID" = {slow} && exec sleep 1000; while ! test -e {_scratch.Path("go")}; do sleep 0.05; done""";
-        using Process work = Run.Start(cluster.Environment, "work", "grace", "--concurrency", "2", "--grace", "3s", "--", "sh", "-c", script);
-        await Run.UntilAsync("both commands are running", () => Task.FromResult(File.Exists(_scratch.Path("left")) && File.ReadAllLines(_scratch.Path("left")).Length == 2));
+        string script =
+            $"""echo $$ >> {_scratch.Path("left")}; test "$RAFTQUEUE_JOB_ID" = {slow} && exec sleep 1000; while ! test -e {_scratch.Path("go")}; do sleep 0.05; done""";
+        using Process work = Run.Start(
+            cluster.Environment,
+            "work",
+            "grace",
+            "--concurrency",
+            "2",
+            "--grace",
+            "3s",
+            "--",
+            "sh",
+            "-c",
+            script
+        );
+        await Run.UntilAsync("both commands are running", () =>
+            Task.FromResult(File.Exists(_scratch.Path("left")) && File.ReadAllLines(_scratch.Path("left")).Length == 2)
+        );
         await StopAsync(work);
         await File.WriteAllTextAsync(_scratch.Path("go"), "");
         Assert.Equal(0, await Run.ExitAsync(work));
@@ -149,8 +184,24 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     public async Task ACommandDoesNotSeeTheToken()
     {
         string id = (await cluster.CommandAsync("enqueue", "environment", "1")).Ok();
-        var environment = new Dictionary<string, string>(cluster.Environment) { ["RAFTQUEUE_TOKEN"] = "0123456789abcdef", ["RaftQueue__ClusterSecret"] = "fedcba9876543210" };
-        (await Run.ToEndAsync(environment, null, "work", "environment", "--once", "--", "sh", "-c", "echo \"token: $RAFTQUEUE_TOKEN$RaftQueue__ClusterSecret, server: $RAFTQUEUE_SERVER\"")).Ok();
+        var environment = new Dictionary<string, string>(cluster.Environment)
+        {
+            ["RAFTQUEUE_TOKEN"] = "0123456789abcdef",
+            ["RaftQueue__ClusterSecret"] = "fedcba9876543210",
+        };
+        (
+            await Run.ToEndAsync(
+                environment,
+                null,
+                "work",
+                "environment",
+                "--once",
+                "--",
+                "sh",
+                "-c",
+                "echo \"token: $RAFTQUEUE_TOKEN$RaftQueue__ClusterSecret, server: $RAFTQUEUE_SERVER\""
+            )
+        ).Ok();
         string result = (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()!;
         Assert.Equal($"token: , server: {environment["RAFTQUEUE_SERVER"]}\n", result);
     }
@@ -168,13 +219,15 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     /// Returns a script that starts a background process and records its id. <c>timeout</c> gives that process its own process
     /// group.
     /// </summary>
-    private string ScriptWithChild(string end) => $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
+    private string ScriptWithChild(string end) =>
+        $"timeout 1000 sleep 1000 >/dev/null 2>&1 & echo $! > {_scratch.Path("left")}; {end}";
 
     private async Task<int> ChildProcessIdAsync()
     {
         string text = "";
         await Run.UntilAsync("the command is running", async () =>
-            File.Exists(_scratch.Path("left")) && (text = await File.ReadAllTextAsync(_scratch.Path("left"))).EndsWith('\n'));
+            File.Exists(_scratch.Path("left")) && (text = await File.ReadAllTextAsync(_scratch.Path("left"))).EndsWith('\n')
+        );
         return int.Parse(text, CultureInfo.InvariantCulture);
     }
 
@@ -182,7 +235,11 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     private static async Task StopAsync(Process work)
     {
         Run.Signal(work.Id, Run.SigTerm);
-        Assert.Contains("stopping", await work.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout), StringComparison.Ordinal);
+        Assert.Contains(
+            "stopping",
+            await work.StandardError.ReadLineAsync().WaitAsync(Run.DefaultTimeout),
+            StringComparison.Ordinal
+        );
     }
 
     private async Task<string> EnqueueAsync(string queue) => (await cluster.CommandAsync("enqueue", queue, "1")).Ok();

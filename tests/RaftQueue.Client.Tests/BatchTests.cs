@@ -9,26 +9,40 @@ public sealed class BatchTests
     private int _jobs;
     private int _rejectedRequest = -1;
 
-    public BatchTests() => _servers = new FakeServers(request =>
-    {
-        if (_servers!.Requests.Count - 1 == _rejectedRequest) return FakeServers.Problem(429, "queue_full");
-        JsonElement body = JsonDocument.Parse(request.Body).RootElement;
-        if (!body.TryGetProperty("jobs", out JsonElement jobs)) return FakeServers.Json(201, """{"id":"last","state":"blocked"}""");
-        return FakeServers.Json(201, $$"""{"jobs":[{{string.Join(',', jobs.EnumerateArray().Select(_ => $$"""{"id":"job{{_jobs++}}","state":"ready"}"""))}}]}""");
-    });
+    public BatchTests() =>
+        _servers = new FakeServers(request =>
+        {
+            if (_servers!.Requests.Count - 1 == _rejectedRequest)
+                return FakeServers.Problem(429, "queue_full");
+            JsonElement body = JsonDocument.Parse(request.Body).RootElement;
+            if (!body.TryGetProperty("jobs", out JsonElement jobs))
+                return FakeServers.Json(201, """{"id":"last","state":"blocked"}""");
+            return FakeServers.Json(
+                201,
+                $$"""{"jobs":[{{string.Join(',', jobs.EnumerateArray().Select(_ => $$"""{"id":"job{{_jobs++}}","state":"ready"}"""))}}]}"""
+            );
+        });
 
-    private static NewJob[] Jobs(int count, string payload = "1") => [.. Enumerable.Repeat(new NewJob { Payload = new JsonText(payload) }, count)];
+    private static NewJob[] Jobs(int count, string payload = "1") =>
+        [.. Enumerable.Repeat(new NewJob { Payload = new JsonText(payload) }, count)];
 
     [Fact]
     public async Task ABatchThatFitsInOneRequestIsAtomic()
     {
         using RaftQueueClient client = _servers.Client();
-        EnqueuedJob last = await client.BatchAsync("q", Jobs(2), new NewJob { DependsOn = ["a"], OnDependencyFailure = DependencyFailureBehavior.Run }, "key");
+        EnqueuedJob last = await client.BatchAsync(
+            "q",
+            Jobs(2),
+            new NewJob { DependsOn = ["a"], OnDependencyFailure = DependencyFailureBehavior.Run },
+            "key"
+        );
         Assert.Equal("job2", last.Id);
         FakeRequest request = _servers.Requests.Single();
         Assert.Equal("key", request.Key);
         Assert.Equal(
-            """{"jobs":[{"payload":1,"ref":"0"},{"payload":1,"ref":"1"},{"dependsOn":["a","#0","#1"],"onDependencyFailure":"run"}]}""", request.Body);
+            """{"jobs":[{"payload":1,"ref":"0"},{"payload":1,"ref":"1"},{"dependsOn":["a","#0","#1"],"onDependencyFailure":"run"}]}""",
+            request.Body
+        );
     }
 
     [Fact]
@@ -45,8 +59,17 @@ public sealed class BatchTests
         using RaftQueueClient client = _servers.Client();
         Assert.Equal("last", (await client.BatchAsync("q", Jobs(1500), new NewJob(), "key")).Id);
         Assert.Equal(["key:0", "key:1", "key"], _servers.Requests.Select(request => request.Key));
-        Assert.Equal([1000, 500], _servers.Requests.SkipLast(1).Select(request => JsonDocument.Parse(request.Body).RootElement.GetProperty("jobs").GetArrayLength()));
-        IEnumerable<string?> ids = JsonDocument.Parse(_servers.Requests.Last().Body).RootElement.GetProperty("dependsOn").EnumerateArray().Select(id => id.GetString());
+        Assert.Equal(
+            [1000, 500],
+            _servers
+                .Requests.SkipLast(1)
+                .Select(request => JsonDocument.Parse(request.Body).RootElement.GetProperty("jobs").GetArrayLength())
+        );
+        IEnumerable<string?> ids = JsonDocument
+            .Parse(_servers.Requests.Last().Body)
+            .RootElement.GetProperty("dependsOn")
+            .EnumerateArray()
+            .Select(id => id.GetString());
         Assert.Equal(Enumerable.Range(0, 1500).Select(i => $"job{i}"), ids);
     }
 
@@ -57,7 +80,9 @@ public sealed class BatchTests
         using RaftQueueClient client = _servers.Client();
         await client.BatchAsync("q", Jobs(10, $"\"{new string('ä', 1 << 19)}\""), new NewJob { Queue = "other" });
         Assert.Equal(3, _servers.Requests.Count);
-        Assert.All(_servers.Requests, request => Assert.InRange(System.Text.Encoding.UTF8.GetByteCount(request.Body), 1, 8 << 20));
+        Assert.All(_servers.Requests, request =>
+            Assert.InRange(System.Text.Encoding.UTF8.GetByteCount(request.Body), 1, 8 << 20)
+        );
         Assert.Equal("/v1/queues/other/jobs", _servers.Requests.Last().Path);
     }
 
@@ -70,7 +95,9 @@ public sealed class BatchTests
     {
         _rejectedRequest = rejectedRequest;
         using RaftQueueClient client = _servers.Client(retryFor: TimeSpan.Zero);
-        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() => client.BatchAsync("q", Jobs(1500), new NewJob()));
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            client.BatchAsync("q", Jobs(1500), new NewJob())
+        );
         Assert.Equal(("queue_full", 429, isUnknown), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
     }
 
@@ -85,11 +112,15 @@ public sealed class BatchTests
     [Fact]
     public async Task AJobExposesItsDependenciesAndDependents()
     {
-        const string Shown = """{"id":"a","queue":"q","state":"blocked","dependencies":[{"id":"b","open":true},{"id":"c","result":{"n":1.0}}],"dependents":["d"]}""";
+        const string Shown =
+            """{"id":"a","queue":"q","state":"blocked","dependencies":[{"id":"b","open":true},{"id":"c","result":{"n":1.0}}],"dependents":["d"]}""";
         var servers = new FakeServers(_ => FakeServers.Json(200, Shown));
         using RaftQueueClient client = servers.Client();
         Job job = (await client.GetJobAsync("a"))!;
-        Assert.Equal([new JobDependency("b") { IsPending = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))], job.Dependencies);
+        Assert.Equal(
+            [new JobDependency("b") { IsPending = true }, new JobDependency("c", new JsonText("""{"n":1.0}"""))],
+            job.Dependencies
+        );
         Assert.Equal(["d"], job.Dependents);
     }
 
@@ -103,7 +134,11 @@ public sealed class BatchTests
         var servers = new FakeServers(_ => FakeServers.Json(200, pages.Dequeue()));
         using RaftQueueClient client = servers.Client();
         Assert.Equal(
-            [new JobDependency("b", new JsonText("1")) { State = JobState.Succeeded }, new JobDependency("c") { State = JobState.Dead }],
-            await client.ListDependenciesAsync("a").ToListAsync());
+            [
+                new JobDependency("b", new JsonText("1")) { State = JobState.Succeeded },
+                new JobDependency("c") { State = JobState.Dead },
+            ],
+            await client.ListDependenciesAsync("a").ToListAsync()
+        );
     }
 }

@@ -13,7 +13,9 @@ public sealed class BusyWorkerTests
         await RunAsync(queue, steps);
         Assert.Equal(3, queue.Calls("ack").Count);
         Assert.DoesNotContain(queue.Servers.Requests, request => request.Path == "/v1/leases/ack");
-        Assert.All(queue.Servers.Requests.Where(IsFinishing), request => Assert.Contains("\"waitMs\":0", request.Body, StringComparison.Ordinal));
+        Assert.All(queue.Servers.Requests.Where(IsFinishing), request =>
+            Assert.Contains("\"waitMs\":0", request.Body, StringComparison.Ordinal)
+        );
         // The order is the same as if each job were reported in its own request.
         Assert.Equal(["begin 1", "Ok 1", "begin 2", "Ok 2", "begin 3", "Ok 3"], steps);
     }
@@ -37,11 +39,17 @@ public sealed class BusyWorkerTests
     {
         var queue = new FakeQueue("1", "2", "3") { RejectsResults = true };
         int rejections = 30;
-        queue.Before = request => request.Path == "/v1/leases/ack" && Interlocked.Decrement(ref rejections) >= 0 ? FakeServers.Problem(503, "overloaded") : null;
+        queue.Before = request =>
+            request.Path == "/v1/leases/ack" && Interlocked.Decrement(ref rejections) >= 0
+                ? FakeServers.Problem(503, "overloaded")
+                : null;
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true };
-        await new Worker(client, options, (run, _) => Task.FromResult(run.Job.Payload?.Text == "1" ? JobOutcome.Done(JsonText.Parse("1")) : JobOutcome.Done()))
-            .RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
+        await new Worker(client, options, (run, _) =>
+            Task.FromResult(run.Job.Payload?.Text == "1" ? JobOutcome.Done(JsonText.Parse("1")) : JobOutcome.Done())
+        )
+            .RunAsync(CancellationToken.None)
+            .WaitAsync(TestTimeout);
         Assert.Equal(3, queue.Calls("ack").Count);
     }
 
@@ -51,12 +59,15 @@ public sealed class BusyWorkerTests
     {
         var queue = new FakeQueue("1", "2");
         int lost = 0;
-        queue.Before = request => IsFinishing(request) && Interlocked.Increment(ref lost) == 1 ? throw new IOException("cut off") : null;
+        queue.Before = request =>
+            IsFinishing(request) && Interlocked.Increment(ref lost) == 1 ? throw new IOException("cut off") : null;
         await RunAsync(queue, []);
         FakeRequest[] requests = [.. queue.Servers.Requests.Where(IsFinishing).Take(2)];
         Assert.NotNull(requests[0].Key);
         Assert.Equal((requests[0].Key, requests[0].Body), (requests[1].Key, requests[1].Body));
-        Assert.DoesNotContain(queue.Servers.Requests, request => request.Path == "/v1/leases/ack" && request.Body.Contains("\"t1\"", StringComparison.Ordinal));
+        Assert.DoesNotContain(queue.Servers.Requests, request =>
+            request.Path == "/v1/leases/ack" && request.Body.Contains("\"t1\"", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -65,23 +76,36 @@ public sealed class BusyWorkerTests
         var queue = new FakeQueue("1");
         using var stop = new CancellationTokenSource();
         int leases = 0;
-        queue.Before = request => request.Path == "/v1/leases" && Interlocked.Increment(ref leases) == 2 ? FakeServers.Silence : null;
+        queue.Before = request =>
+            request.Path == "/v1/leases" && Interlocked.Increment(ref leases) == 2 ? FakeServers.Silence : null;
         using RaftQueueClient client = queue.Servers.Client();
-        var options = new WorkerOptions { Queues = ["q"], Concurrency = 2, OnFinished = (_, _, _) => stop.Cancel() };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 2,
+            OnFinished = (_, _, _) => stop.Cancel(),
+        };
         await new Worker(client, options, async (_, cancellationToken) =>
         {
-            while (Volatile.Read(ref leases) < 2) await Task.Delay(5, cancellationToken);
+            while (Volatile.Read(ref leases) < 2)
+                await Task.Delay(5, cancellationToken);
             return JobOutcome.Done();
         }).RunAsync(stop.Token).WaitAsync(TestTimeout);
         Assert.Single(queue.Servers.Requests, request => request.Path == "/v1/leases/ack");
     }
 
-    private static bool IsFinishing(FakeRequest request) => request.Path == "/v1/leases" && request.Body.Contains("\"finish\"", StringComparison.Ordinal);
+    private static bool IsFinishing(FakeRequest request) =>
+        request.Path == "/v1/leases" && request.Body.Contains("\"finish\"", StringComparison.Ordinal);
 
     private static async Task RunAsync(FakeQueue queue, List<string> steps)
     {
         using RaftQueueClient client = queue.Servers.Client();
-        var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true, OnFinished = (run, _, result) => steps.Add($"{result.Status} {run.Job.Payload}") };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            StopWhenEmpty = true,
+            OnFinished = (run, _, result) => steps.Add($"{result.Status} {run.Job.Payload}"),
+        };
         await new Worker(client, options, (run, _) =>
         {
             steps.Add($"begin {run.Job.Payload}");

@@ -16,7 +16,8 @@ internal sealed class FakeQueue
 
     public FakeQueue(params string[] payloads)
     {
-        foreach (string payload in payloads) _ready.Enqueue(payload);
+        foreach (string payload in payloads)
+            _ready.Enqueue(payload);
         Servers = new FakeServers(Respond);
     }
 
@@ -27,7 +28,8 @@ internal sealed class FakeQueue
     {
         get
         {
-            lock (_lock) return _ready.Count;
+            lock (_lock)
+                return _ready.Count;
         }
     }
 
@@ -50,18 +52,21 @@ internal sealed class FakeQueue
 
     public IReadOnlyList<JsonElement> Calls(string verb)
     {
-        lock (_lock) return [.. _calls.Where(call => call.Verb == verb).Select(call => call.Item)];
+        lock (_lock)
+            return [.. _calls.Where(call => call.Verb == verb).Select(call => call.Item)];
     }
 
     private HttpResponseMessage Respond(FakeRequest request)
     {
-        if (Before?.Invoke(request) is { } other) return other;
+        if (Before?.Invoke(request) is { } other)
+            return other;
         lock (_lock)
         {
             if (request.Path.StartsWith("/v1/queues/", StringComparison.Ordinal))
                 return FakeServers.Json(200, $$$"""{"name":"q","counts":{"ready":{{{_ready.Count}}}}}""");
             JsonElement body = JsonDocument.Parse(request.Body).RootElement;
-            if (request.Path == "/v1/leases") return FakeServers.Json(200, Lease(body, request.Key));
+            if (request.Path == "/v1/leases")
+                return FakeServers.Json(200, Lease(body, request.Key));
             return FakeServers.Json(200, $$"""{"results":[{{Finish(body)}}]}""");
         }
     }
@@ -82,7 +87,13 @@ internal sealed class FakeQueue
                 }
 
                 _calls.Add((verb, item));
-                results.Add((verb == "extend" ? ExtendReply : """{"token":"TOKEN","status":"ok"}""").Replace("TOKEN", token, StringComparison.Ordinal));
+                results.Add(
+                    (verb == "extend" ? ExtendReply : """{"token":"TOKEN","status":"ok"}""").Replace(
+                        "TOKEN",
+                        token,
+                        StringComparison.Ordinal
+                    )
+                );
             }
         }
 
@@ -91,22 +102,27 @@ internal sealed class FakeQueue
 
     private string Lease(JsonElement body, string? key)
     {
-        if (key is not null && _granted.TryGetValue(key, out string? before)) return before;
+        if (key is not null && _granted.TryGetValue(key, out string? before))
+            return before;
         string results = body.TryGetProperty("finish", out JsonElement finish) ? $",\"results\":[{Finish(finish)}]" : "";
         var jobs = new List<string>();
-        if (HeldBack-- > 0) return $$"""{"jobs":[]{{results}}}""";
+        if (HeldBack-- > 0)
+            return $$"""{"jobs":[]{{results}}}""";
         for (int i = body.GetProperty("maxJobs").GetInt32(); i > 0 && _ready.TryDequeue(out string? payload); i--)
         {
             _fence++;
-            jobs.Add($$$"""
+            jobs.Add(
+                $$$"""
                 {"id":"job{{{_fence}}}","queue":"q","state":"leased","priority":0,"attempt":1,"maxAttempts":{{{MaxAttempts}}},"runs":0,"version":2,
                  "createdAt":"2026-01-01T00:00:00.000Z","payload":{{{payload}}},
                  "lease":{"token":"t{{{_fence}}}","fence":{{{_fence}}},"expiresAt":"2026-01-01T00:00:30.000Z","remainingMs":{{{RemainingMs}}} }}
-                """);
+                """
+            );
         }
 
         string grant = $$"""{"jobs":[{{string.Join(",", jobs)}}]{{results}}}""";
-        if (key is not null) _granted[key] = grant;
+        if (key is not null)
+            _granted[key] = grant;
         return grant;
     }
 }

@@ -18,30 +18,42 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond
 
     public RaftQueueClient Client(TimeSpan? retryFor = null) => new(Options(retryFor));
 
-    public RaftQueueClientOptions Options(TimeSpan? retryFor = null) => new()
-    {
-        Servers = [First, Second],
-        Handler = this,
-        RetryFor = retryFor ?? TimeSpan.FromSeconds(20),
-        WorkerRetryFor = retryFor ?? TimeSpan.FromSeconds(20),
-        RetryBase = TimeSpan.FromMilliseconds(1),
-        RetryMax = TimeSpan.FromMilliseconds(5),
-    };
+    public RaftQueueClientOptions Options(TimeSpan? retryFor = null) =>
+        new()
+        {
+            Servers = [First, Second],
+            Handler = this,
+            RetryFor = retryFor ?? TimeSpan.FromSeconds(20),
+            WorkerRetryFor = retryFor ?? TimeSpan.FromSeconds(20),
+            RetryBase = TimeSpan.FromMilliseconds(1),
+            RetryMax = TimeSpan.FromMilliseconds(5),
+        };
 
     public static HttpResponseMessage Json(int status, string body) =>
-        new((HttpStatusCode)status) { Content = new StringContent(body, Encoding.UTF8, status < 400 ? "application/json" : "application/problem+json") };
+        new((HttpStatusCode)status)
+        {
+            Content = new StringContent(body, Encoding.UTF8, status < 400 ? "application/json" : "application/problem+json"),
+        };
 
-    public static HttpResponseMessage Problem(int status, string code) => Json(status, $$"""{"status":{{status}},"code":"{{code}}","detail":"why"}""");
+    public static HttpResponseMessage Problem(int status, string code) =>
+        Json(status, $$"""{"status":{{status}},"code":"{{code}}","detail":"why"}""");
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
         string? key = request.Headers.TryGetValues("Idempotency-Key", out IEnumerable<string>? keys) ? keys.Single() : null;
-        var seen = new FakeRequest(request.Method.Method, request.RequestUri!, body, key, request.Headers.IfMatch.SingleOrDefault()?.Tag,
-            request.Headers.TryGetValues("Last-Event-ID", out IEnumerable<string>? after) ? after.Single() : null);
+        var seen = new FakeRequest(
+            request.Method.Method,
+            request.RequestUri!,
+            body,
+            key,
+            request.Headers.IfMatch.SingleOrDefault()?.Tag,
+            request.Headers.TryGetValues("Last-Event-ID", out IEnumerable<string>? after) ? after.Single() : null
+        );
         Requests.Enqueue(seen);
         HttpResponseMessage response = respond(seen);
-        if (ReferenceEquals(response, Silence)) await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
+        if (ReferenceEquals(response, Silence))
+            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return response;
     }
 }

@@ -23,9 +23,12 @@ public sealed class HostedWorkerTests
         public async Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
             logger.LogInformation("reminds");
-            if (job.Text == "fail") throw new InvalidOperationException("mailbox full");
-            if (job.Text == "join") seen.Enqueue($"{context.GetDependencyResults<int?>().Count} results");
-            if (job.Text == "wait") await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
+            if (job.Text == "fail")
+                throw new InvalidOperationException("mailbox full");
+            if (job.Text == "join")
+                seen.Enqueue($"{context.GetDependencyResults<int?>().Count} results");
+            if (job.Text == "wait")
+                await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             seen.Enqueue($"reminder to {job.Customer}");
         }
     }
@@ -50,10 +53,16 @@ public sealed class HostedWorkerTests
     [Fact]
     public async Task AResultThatWasOmittedIsNotReadAsNull()
     {
-        var queue = new FakeQueue("""{"customer":7,"text":"join"},"dependencies":[{"id":"a","state":"succeeded","resultOmitted":true}]""");
+        var queue = new FakeQueue(
+            """{"customer":7,"text":"join"},"dependencies":[{"id":"a","state":"succeeded","resultOmitted":true}]"""
+        );
         using IHost host = await RunAsync(queue);
         Assert.Empty(host.Services.GetRequiredService<Seen>());
-        Assert.Contains("ListDependenciesAsync", Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "ListDependenciesAsync",
+            Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Producers in other languages may not set a type.</summary>
@@ -70,7 +79,11 @@ public sealed class HostedWorkerTests
         var queue = new FakeQueue("""{"text":"hello"}""", """{"customer":7}""");
         using IHost host = await RunAsync(queue);
         Assert.Equal(["reminder to 7"], host.Services.GetRequiredService<Seen>());
-        Assert.Contains("customer", Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "customer",
+            Assert.Single(queue.Calls("nack")).GetProperty("error").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>Rotating a token must not stop a web application.</summary>
@@ -83,9 +96,12 @@ public sealed class HostedWorkerTests
         var queue = new FakeQueue("""{"customer":7}""");
         queue.Before = request =>
         {
-            if (request.Path == "/v1/cluster") return FakeServers.Json(200, Cluster);
-            if (request.Path != "/v1/leases" || accepted.Task.IsCompleted) return null;
-            if (Interlocked.Increment(ref rejections) == 2) rejected.SetResult();
+            if (request.Path == "/v1/cluster")
+                return FakeServers.Json(200, Cluster);
+            if (request.Path != "/v1/leases" || accepted.Task.IsCompleted)
+                return null;
+            if (Interlocked.Increment(ref rejections) == 2)
+                rejected.SetResult();
             return FakeServers.Problem(401, "unauthorized");
         };
         using IHost host = Build(queue);
@@ -93,9 +109,11 @@ public sealed class HostedWorkerTests
         await rejected.Task.WaitAsync(TestTimeout);
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
         using var timeout = new CancellationTokenSource(TestTimeout);
-        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, timeout.Token);
+        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy)
+            await Task.Delay(5, timeout.Token);
         accepted.SetResult();
-        while (queue.Calls("ack").Count == 0) await Task.Delay(5, timeout.Token);
+        while (queue.Calls("ack").Count == 0)
+            await Task.Delay(5, timeout.Token);
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
         Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
         Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains("still trying", StringComparison.Ordinal));
@@ -110,7 +128,8 @@ public sealed class HostedWorkerTests
         await host.StartAsync();
         using var timeout = new CancellationTokenSource(TestTimeout);
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
-        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy) await Task.Delay(5, timeout.Token);
+        while ((await health.CheckHealthAsync()).Status != HealthStatus.Unhealthy)
+            await Task.Delay(5, timeout.Token);
         await host.StopAsync();
     }
 
@@ -127,9 +146,10 @@ public sealed class HostedWorkerTests
     {
         int rejections = 2;
         var queue = new FakeQueue("""{"customer":7}""");
-        queue.Before = request => request.Body.Contains("\"acks\":[{", StringComparison.Ordinal) && Interlocked.Decrement(ref rejections) >= 0
-            ? FakeServers.Problem(401, "unauthorized")
-            : null;
+        queue.Before = request =>
+            request.Body.Contains("\"acks\":[{", StringComparison.Ordinal) && Interlocked.Decrement(ref rejections) >= 0
+                ? FakeServers.Problem(401, "unauthorized")
+                : null;
         using IHost host = await RunAsync(queue);
         Assert.Single(queue.Calls("ack"));
     }
@@ -147,7 +167,17 @@ public sealed class HostedWorkerTests
             new() { StartedAt = first, Outcome = "released" },
             new() { StartedAt = first.AddSeconds(knownSeconds), Outcome = "running" },
         ];
-        Assert.Equal(TimeSpan.FromSeconds(delaySeconds), QueueWorker.GetReleaseDelay(new Job { Id = "1", Queue = "q", Attempts = attempts }));
+        Assert.Equal(
+            TimeSpan.FromSeconds(delaySeconds),
+            QueueWorker.GetReleaseDelay(
+                new Job
+                {
+                    Id = "1",
+                    Queue = "q",
+                    Attempts = attempts,
+                }
+            )
+        );
     }
 
     [Theory]
@@ -175,7 +205,10 @@ public sealed class HostedWorkerTests
             _log.Lines.Clear();
             using IHost host = await RunAsync(new FakeQueue("""{"customer":7,"text":"fail"}""") { MaxAttempts = maxAttempts });
             LogLines.Line line = Assert.Single(_log.From(LogLevel.Warning));
-            Assert.Equal((maxAttempts == 1 ? LogLevel.Error : LogLevel.Warning, "mailbox full"), (line.Level, line.Exception?.Message));
+            Assert.Equal(
+                (maxAttempts == 1 ? LogLevel.Error : LogLevel.Warning, "mailbox full"),
+                (line.Level, line.Exception?.Message)
+            );
         }
     }
 
@@ -207,7 +240,8 @@ public sealed class HostedWorkerTests
         IHost host = Build(queue);
         await host.StartAsync();
         using var timeout = new CancellationTokenSource(TestTimeout);
-        while (queue.Calls("ack").Count + queue.Calls("nack").Count + queue.Calls("release").Count < jobs) await Task.Delay(5, timeout.Token);
+        while (queue.Calls("ack").Count + queue.Calls("nack").Count + queue.Calls("release").Count < jobs)
+            await Task.Delay(5, timeout.Token);
         await host.StopAsync();
         return host;
     }
@@ -218,7 +252,13 @@ public sealed class HostedWorkerTests
         builder.Logging.AddProvider(_log);
         builder.Services.AddSingleton<Seen>();
         builder.Services.AddRaftQueue(_ => queue.Servers.Options());
-        builder.Services.AddJobHandler<Reminder, ReminderHandler>("q", worker => worker with { Concurrency = concurrency, StopWhenEmpty = true });
+        builder.Services.AddJobHandler<Reminder, ReminderHandler>("q", worker =>
+            worker with
+            {
+                Concurrency = concurrency,
+                StopWhenEmpty = true,
+            }
+        );
         builder.Services.AddHealthChecks().AddRaftQueue();
         return builder.Build();
     }

@@ -88,7 +88,8 @@ public sealed partial class JobTypesTests
     public async Task AContextWithoutTheRuntimeTypeThrowsInsteadOfDroppingFields()
     {
         using RaftQueueClient client = new FakeQueue().Servers.Client();
-        await Assert.ThrowsAsync<NotSupportedException>(
-            () => client.EnqueueAsync("q", new UrgentMail("ada", 2), BaseOnlyContext.Default.Mail));
+        await Assert.ThrowsAsync<NotSupportedException>(() =>
+            client.EnqueueAsync("q", new UrgentMail("ada", 2), BaseOnlyContext.Default.Mail)
+        );
     }
 }

@@ -19,9 +19,7 @@ internal sealed class LogLines : ILoggerProvider, ISupportExternalScope
 
     public void SetScopeProvider(IExternalScopeProvider scopeProvider) => _scopes = scopeProvider;
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private sealed class Logger(LogLines lines) : ILogger
     {
@@ -30,15 +28,23 @@ internal sealed class LogLines : ILoggerProvider, ISupportExternalScope
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             var scope = new Dictionary<string, object?>(StringComparer.Ordinal);
             lines._scopes.ForEachScope(
                 static (one, all) =>
                 {
-                    foreach ((string name, object? value) in one as IEnumerable<KeyValuePair<string, object?>> ?? []) all[name] = value;
+                    foreach ((string name, object? value) in one as IEnumerable<KeyValuePair<string, object?>> ?? [])
+                        all[name] = value;
                 },
-                scope);
+                scope
+            );
             lines.Lines.Enqueue(new Line(logLevel, formatter(state, exception), exception, scope));
         }
     }

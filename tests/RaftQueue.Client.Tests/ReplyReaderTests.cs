@@ -12,40 +12,69 @@ public sealed class ReplyReaderTests
     /// <summary>The members that every leased job has.</summary>
     private static readonly string[] Usual =
     [
-        "\"tags\":[]", "\"headers\":{}", "\"state\":\"leased\"", "\"priority\":3", "\"attempt\":2", "\"maxAttempts\":25", "\"runs\":4", "\"version\":5",
-        $"\"createdAt\":{Time}", "\"runAt\":\"2026-01-03T00:00:00.000Z\"", "\"startedAt\":\"2026-01-04T00:00:00.000Z\"", "\"payload\":\"x\"",
+        "\"tags\":[]",
+        "\"headers\":{}",
+        "\"state\":\"leased\"",
+        "\"priority\":3",
+        "\"attempt\":2",
+        "\"maxAttempts\":25",
+        "\"runs\":4",
+        "\"version\":5",
+        $"\"createdAt\":{Time}",
+        "\"runAt\":\"2026-01-03T00:00:00.000Z\"",
+        "\"startedAt\":\"2026-01-04T00:00:00.000Z\"",
+        "\"payload\":\"x\"",
         $$"""  "attempts":[{"attempt":2,"worker":"w","startedAt":{{Time}},"outcome":"running"}]""",
         $$"""  "lease":{"token":"t","fence":7,"expiresAt":{{Time}},"remainingMs":30000}""",
     ];
 
     public static TheoryData<string> Members =>
-    [
-        "\"type\":\"Mail\"", "\"source\":\"shop\"", "\"group\":\"g\\u00e4\\n\"", "\"uniqueKey\":\"k\"", "\"error\":\"why\"", "\"limits\":[\"stripe\"]",
-        "\"tags\":[\"a\",\"b\"]", "\"headers\":{\"a name that is longer than any\":\"1\",\"\\u00e4\":\"2\"}",
-        "\"state\":\"scheduled\"", "\"state\":\"of_a_later_version\"", "\"priorit\\u0079\":9",
-        "\"payload\":null", "\"payload\":1.0", "\"payload\":{ \"n\": 1, \"n\": [ \"\\u00e4ä\", {} ] }", "\"payloadBase64\":\"AQI=\"",
-        "\"cancelRequested\":true", "\"aMemberOfALaterVersion\":{\"id\":\"other\"}", "\"origin\":{\"id\":\"o\",\"queue\":\"p\"}",
-        $$"""  "attempts":[{"attempt":1,"worker":"v","startedAt":{{Time}},"endedAt":{{Time}},"outcome":"failed","error":"e"},{"attempt":2,"outcome":"late"}]""",
-        $$"""  "lease":{"token":"t","worker":"w","fence":7,"expiresAt":{{Time}}}""",
-    ];
+        [
+            "\"type\":\"Mail\"",
+            "\"source\":\"shop\"",
+            "\"group\":\"g\\u00e4\\n\"",
+            "\"uniqueKey\":\"k\"",
+            "\"error\":\"why\"",
+            "\"limits\":[\"stripe\"]",
+            "\"tags\":[\"a\",\"b\"]",
+            "\"headers\":{\"a name that is longer than any\":\"1\",\"\\u00e4\":\"2\"}",
+            "\"state\":\"scheduled\"",
+            "\"state\":\"of_a_later_version\"",
+            "\"priorit\\u0079\":9",
+            "\"payload\":null",
+            "\"payload\":1.0",
+            "\"payload\":{ \"n\": 1, \"n\": [ \"\\u00e4ä\", {} ] }",
+            "\"payloadBase64\":\"AQI=\"",
+            "\"cancelRequested\":true",
+            "\"aMemberOfALaterVersion\":{\"id\":\"other\"}",
+            "\"origin\":{\"id\":\"o\",\"queue\":\"p\"}",
+            $$"""  "attempts":[{"attempt":1,"worker":"v","startedAt":{{Time}},"endedAt":{{Time}},"outcome":"failed","error":"e"},{"attempt":2,"outcome":"late"}]""",
+            $$"""  "lease":{"token":"t","worker":"w","fence":7,"expiresAt":{{Time}}}""",
+        ];
 
     [Theory]
     [MemberData(nameof(Members))]
     public void AJobIsTheSameEitherWay(string member)
     {
         string name = member.Trim().Split(':')[0];
-        string job = JobOf("other", Usual.Where(usual => !usual.Trim().StartsWith(name, StringComparison.Ordinal)).Append(member));
+        string job = JobOf(
+            "other",
+            Usual.Where(usual => !usual.Trim().StartsWith(name, StringComparison.Ordinal)).Append(member)
+        );
         AssertSame(JobOf("q", Usual), job, JobOf("q", Usual));
     }
 
     [Fact]
-    public void AJobWithAMissingMemberIsTheSameEitherWay() => AssertSame([.. Usual.Select(missing => JobOf("q", Usual.Where(usual => usual != missing)))]);
+    public void AJobWithAMissingMemberIsTheSameEitherWay() =>
+        AssertSame([.. Usual.Select(missing => JobOf("q", Usual.Where(usual => usual != missing)))]);
 
     /// <summary>Only the fast reader shares the string, so this proves that it was used.</summary>
     [Fact]
     public void UsualJobsShareTheNameOfTheirQueue()
     {
-        IReadOnlyList<Job> jobs = ReplyReader.Leased(Utf8($$"""{"jobs":[{{JobOf("mail", Usual)}},{{JobOf("mail", Usual)}}]}""")).Jobs;
+        IReadOnlyList<Job> jobs = ReplyReader
+            .Leased(Utf8($$"""{"jobs":[{{JobOf("mail", Usual)}},{{JobOf("mail", Usual)}}]}"""))
+            .Jobs;
         Assert.Same(jobs[0].Queue, jobs[1].Queue);
     }
 
@@ -53,9 +82,11 @@ public sealed class ReplyReaderTests
     [InlineData("""{"id":"a","state":"ready"}""")]
     [InlineData("""{"state":"blocked","id":"a"}""")]
     [InlineData("""{"id":"a","state":"scheduled","duplicate":true,"replaced":true}""")]
-    public void AnEnqueuedJobIsTheSameEitherWay(string job) => Assert.Equal(
-        Enumerable.Repeat(JsonSerializer.Deserialize(job, ClientJson.Default.EnqueuedJob), 2),
-        ReplyReader.Enqueued(Utf8($$"""{"later":[{}],"jobs":[{{job}},{{job}}]}""")));
+    public void AnEnqueuedJobIsTheSameEitherWay(string job) =>
+        Assert.Equal(
+            Enumerable.Repeat(JsonSerializer.Deserialize(job, ClientJson.Default.EnqueuedJob), 2),
+            ReplyReader.Enqueued(Utf8($$"""{"later":[{}],"jobs":[{{job}},{{job}}]}"""))
+        );
 
     [Theory]
     [InlineData("""{"token":"t","status":"ok"}""")]
@@ -63,9 +94,11 @@ public sealed class ReplyReaderTests
     [InlineData("""{"token":"t","status":"lease_lost"}""")]
     [InlineData("""{"token":"t","status":"invalid","code":"c","detail":"d"}""")]
     [InlineData("""{"token":"t","status":"ok","remainingMs":5,"cancelRequested":true}""")]
-    public void AResultIsTheSameEitherWay(string result) => Assert.Equal(
-        Enumerable.Repeat(JsonSerializer.Deserialize(result, ClientJson.Default.LeaseResult), 2),
-        ReplyReader.Results(Utf8($$"""{"results":[{{result}},{{result}}]}""")));
+    public void AResultIsTheSameEitherWay(string result) =>
+        Assert.Equal(
+            Enumerable.Repeat(JsonSerializer.Deserialize(result, ClientJson.Default.LeaseResult), 2),
+            ReplyReader.Results(Utf8($$"""{"results":[{{result}},{{result}}]}"""))
+        );
 
     [Theory]
     [InlineData("")]
@@ -79,7 +112,9 @@ public sealed class ReplyReaderTests
     public async Task AMalformedResponseLeavesTheOutcomeUnknown(string body)
     {
         using RaftQueueClient client = new FakeServers(_ => FakeServers.Json(201, body)).Client();
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueBatchAsync("q", [new NewJob()]));
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            client.EnqueueBatchAsync("q", [new NewJob()])
+        );
         Assert.Equal(("bad_reply", true), (error.Code, error.IsOutcomeUnknown));
     }
 
@@ -92,11 +127,18 @@ public sealed class ReplyReaderTests
         Assert.Equal("a", (await client.EnqueueBatchAsync("q", [new NewJob()])).Single().Id);
     }
 
-    private static string JobOf(string queue, IEnumerable<string> members) => $$"""{"id":"j","queue":"{{queue}}",{{string.Join(',', members)}}}""";
+    private static string JobOf(string queue, IEnumerable<string> members) =>
+        $$"""{"id":"j","queue":"{{queue}}",{{string.Join(',', members)}}}""";
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static void AssertSame(params string[] jobs) => Assert.Equal(
-        jobs.Select(job => JsonSerializer.Serialize(JsonSerializer.Deserialize(job, ClientJson.Default.Job), ClientJson.Default.Job!)),
-        ReplyReader.Leased(Utf8($$"""{"jobs":[{{string.Join(',', jobs)}}]}""")).Jobs.Select(job => JsonSerializer.Serialize(job, ClientJson.Default.Job)));
+    private static void AssertSame(params string[] jobs) =>
+        Assert.Equal(
+            jobs.Select(job =>
+                JsonSerializer.Serialize(JsonSerializer.Deserialize(job, ClientJson.Default.Job), ClientJson.Default.Job!)
+            ),
+            ReplyReader
+                .Leased(Utf8($$"""{"jobs":[{{string.Join(',', jobs)}}]}"""))
+                .Jobs.Select(job => JsonSerializer.Serialize(job, ClientJson.Default.Job))
+        );
 }

@@ -17,7 +17,12 @@ public sealed class RetryTests
     [Fact]
     public async Task ARetryWithTheCallersKeySendsTheSameBody()
     {
-        var servers = new FakeServers(request => FakeServers.Json(201, request.Body == "{}" ? """{"id":"a","state":"ready"}""" : """{"jobs":[{"id":"b","state":"ready"}]}"""));
+        var servers = new FakeServers(request =>
+            FakeServers.Json(
+                201,
+                request.Body == "{}" ? """{"id":"a","state":"ready"}""" : """{"jobs":[{"id":"b","state":"ready"}]}"""
+            )
+        );
         using RaftQueueClient client = servers.Client();
         for (int i = 0; i < 2; i++)
         {
@@ -32,9 +37,12 @@ public sealed class RetryTests
     [Fact]
     public async Task FailsOverToTheNextServerIfOneIsUnreachable()
     {
-        var servers = new FakeServers(request => request.Uri.Host == "first.test" ? throw Refused() : FakeServers.Json(201, Enqueued));
+        var servers = new FakeServers(request =>
+            request.Uri.Host == "first.test" ? throw Refused() : FakeServers.Json(201, Enqueued)
+        );
         using RaftQueueClient client = servers.Client();
-        for (int i = 0; i < 8; i++) Assert.Equal("a1", (await client.EnqueueAsync("q", new NewJob())).Id);
+        for (int i = 0; i < 8; i++)
+            Assert.Equal("a1", (await client.EnqueueAsync("q", new NewJob())).Id);
         Assert.InRange(servers.Requests.Count(request => request.Uri.Host == "first.test"), 0, 1);
     }
 
@@ -42,14 +50,16 @@ public sealed class RetryTests
     public async Task RetriesAnEnqueueWithAnUnknownOutcomeWithTheSameKey()
     {
         int calls = 0;
-        var servers = new FakeServers(_ => ++calls switch
-        {
-            1 => throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut"),
-            2 => FakeServers.Problem(504, "outcome_unknown"),
-            3 => FakeServers.Json(502, "<html>a proxy's page</html>"),
-            4 => FakeServers.Problem(503, "no_leader"),
-            _ => FakeServers.Json(201, Enqueued),
-        });
+        var servers = new FakeServers(_ =>
+            ++calls switch
+            {
+                1 => throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut"),
+                2 => FakeServers.Problem(504, "outcome_unknown"),
+                3 => FakeServers.Json(502, "<html>a proxy's page</html>"),
+                4 => FakeServers.Problem(503, "no_leader"),
+                _ => FakeServers.Json(201, Enqueued),
+            }
+        );
         using RaftQueueClient client = servers.Client();
         await client.EnqueueAsync("q", new NewJob());
         Assert.Equal(5, servers.Requests.Count);
@@ -90,7 +100,11 @@ public sealed class RetryTests
     public async Task ARejectionAfterALostResponseLeavesTheOutcomeUnknown()
     {
         int calls = 0;
-        var servers = new FakeServers(_ => ++calls == 1 ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut") : FakeServers.Problem(429, "queue_full"));
+        var servers = new FakeServers(_ =>
+            ++calls == 1
+                ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut")
+                : FakeServers.Problem(429, "queue_full")
+        );
         using RaftQueueClient client = servers.Client();
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.True(error.IsOutcomeUnknown);
@@ -111,8 +125,9 @@ public sealed class RetryTests
     public async Task WithoutALeaderAllServersAreRetried()
     {
         int calls = 0;
-        var servers =
-            new FakeServers(_ => ++calls <= 3 ? FakeServers.Problem(503, "no_leader") : FakeServers.Json(201, Enqueued));
+        var servers = new FakeServers(_ =>
+            ++calls <= 3 ? FakeServers.Problem(503, "no_leader") : FakeServers.Json(201, Enqueued)
+        );
         using RaftQueueClient client = servers.Client(TimeSpan.FromDays(1));
         await client.EnqueueAsync("q", new NewJob());
         Assert.Equal([2, 2], servers.Requests.CountBy(request => request.Uri.Host).Select(host => host.Value));
@@ -124,10 +139,16 @@ public sealed class RetryTests
     {
         Assert.InRange(new RaftQueueClientOptions { Servers = [] }.RetryFor, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5));
         int calls = 0;
-        var servers = new FakeServers(request => request.Path == "/v1/leases" && ++calls > 30
-            ? FakeServers.Json(200, """{"jobs":[]}""")
-            : throw Refused());
-        using var client = new RaftQueueClient(servers.Options() with { RetryFor = TimeSpan.Zero, WorkerRetryFor = TimeSpan.FromSeconds(20) });
+        var servers = new FakeServers(request =>
+            request.Path == "/v1/leases" && ++calls > 30 ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused()
+        );
+        using var client = new RaftQueueClient(
+            servers.Options() with
+            {
+                RetryFor = TimeSpan.Zero,
+                WorkerRetryFor = TimeSpan.FromSeconds(20),
+            }
+        );
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal(2, servers.Requests.Count); // the first attempt and one retry
         Assert.EndsWith("nothing was applied", error.Message, StringComparison.Ordinal);
@@ -138,7 +159,13 @@ public sealed class RetryTests
     public async Task AfterASilentServerAnotherIsTriedEvenIfTheTimeIsUp()
     {
         var servers = new FakeServers(_ => FakeServers.Silence);
-        using var client = new RaftQueueClient(servers.Options() with { RetryFor = TimeSpan.Zero, RequestTimeout = TimeSpan.FromMilliseconds(50) });
+        using var client = new RaftQueueClient(
+            servers.Options() with
+            {
+                RetryFor = TimeSpan.Zero,
+                RequestTimeout = TimeSpan.FromMilliseconds(50),
+            }
+        );
         await Assert.ThrowsAsync<RaftQueueException>(() => client.GetQueuesAsync());
         Assert.Equal(["first.test", "second.test"], servers.Requests.Select(request => request.Uri.Host).Order());
     }
@@ -161,9 +188,11 @@ public sealed class RetryTests
     public async Task AnUnknownOutcomeIsNotReportedAsAFailure(bool rejects)
     {
         int calls = 0;
-        var servers = new FakeServers(_ => ++calls == 1
-            ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut")
-            : rejects ? FakeServers.Json(503, """{"status":503,"code":"no_leader","detail":"No leader; nothing was applied."}""") : throw Refused());
+        var servers = new FakeServers(_ =>
+            ++calls == 1 ? throw new HttpRequestException(HttpRequestError.ResponseEnded, "cut")
+            : rejects ? FakeServers.Json(503, """{"status":503,"code":"no_leader","detail":"No leader; nothing was applied."}""")
+            : throw Refused()
+        );
         using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(20));
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.True(error.IsOutcomeUnknown);
@@ -179,8 +208,16 @@ public sealed class RetryTests
     {
         int recoveries = 0;
         var reported = new TaskCompletionSource<RaftQueueException?>();
-        var servers = new FakeServers(_ => reported.Task.IsCompleted ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused());
-        using var client = new RaftQueueClient(servers.Options() with { OnNoResponse = reported.SetResult, OnRecovered = () => recoveries++ });
+        var servers = new FakeServers(_ =>
+            reported.Task.IsCompleted ? FakeServers.Json(200, """{"jobs":[]}""") : throw Refused()
+        );
+        using var client = new RaftQueueClient(
+            servers.Options() with
+            {
+                OnNoResponse = reported.SetResult,
+                OnRecovered = () => recoveries++,
+            }
+        );
         await client.LeaseAsync(new LeaseRequest(["q"]) { Wait = waits ? TimeSpan.FromMinutes(1) : TimeSpan.Zero });
         Assert.Equal("unreachable", (await reported.Task)!.Code);
         await client.LeaseAsync(new LeaseRequest(["q"]));
@@ -191,7 +228,9 @@ public sealed class RetryTests
     public async Task AfterACancelledUnansweredCallTheNextUsesAnotherServer()
     {
         string? silent = null;
-        var servers = new FakeServers(request => (silent ??= request.Uri.Host) == request.Uri.Host ? FakeServers.Silence : FakeServers.Json(200, """{"results":[]}"""));
+        var servers = new FakeServers(request =>
+            (silent ??= request.Uri.Host) == request.Uri.Host ? FakeServers.Silence : FakeServers.Json(200, """{"results":[]}""")
+        );
         using RaftQueueClient client = servers.Client();
         using var cancellation = new CancellationTokenSource();
         Task waiting = client.GetJsonAsync("v1/queues", cancellationToken: cancellation.Token);
@@ -205,7 +244,9 @@ public sealed class RetryTests
     public async Task ALostResponseFollowedByUnreachableServersIsUnknown()
     {
         int calls = 0;
-        var servers = new FakeServers(_ => throw (++calls == 1 ? new HttpRequestException(HttpRequestError.ResponseEnded, "cut") : Refused()));
+        var servers = new FakeServers(_ =>
+            throw (++calls == 1 ? new HttpRequestException(HttpRequestError.ResponseEnded, "cut") : Refused())
+        );
         using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(20));
         RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal("outcome_unknown", error.Code);
@@ -238,11 +279,13 @@ public sealed class RetryTests
         listener.Start();
         int port = ((IPEndPoint)listener.LocalEndpoint).Port;
         Task serving = ServeOnceAsync(listener, """{"id":"real","state":"ready"}""");
-        using var client = new RaftQueueClient(new RaftQueueClientOptions
-        {
-            Servers = [new Uri("http://127.0.0.1:1"), new Uri($"http://127.0.0.1:{port}")],
-            RetryFor = TimeSpan.FromSeconds(60),
-        });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions
+            {
+                Servers = [new Uri("http://127.0.0.1:1"), new Uri($"http://127.0.0.1:{port}")],
+                RetryFor = TimeSpan.FromSeconds(60),
+            }
+        );
         Assert.Equal("real", (await client.EnqueueAsync("q", new NewJob())).Id);
         await serving;
     }
@@ -253,7 +296,9 @@ public sealed class RetryTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri($"https://{silent.LocalEndpoint}")], RetryFor = TimeSpan.Zero });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions { Servers = [new Uri($"https://{silent.LocalEndpoint}")], RetryFor = TimeSpan.Zero }
+        );
         RaftQueueException exception = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal(("unreachable", false), (exception.Code, exception.IsOutcomeUnknown));
     }
@@ -269,11 +314,15 @@ public sealed class RetryTests
         while (!System.Text.Encoding.ASCII.GetString(buffer, 0, read).Contains("\r\n\r\n{}", StringComparison.Ordinal))
         {
             int more = await stream.ReadAsync(buffer.AsMemory(read));
-            if (more == 0) throw new IOException("The client disconnected.");
+            if (more == 0)
+                throw new IOException("The client disconnected.");
             read += more;
         }
 
-        await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(
-            $"HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
+        await stream.WriteAsync(
+            System.Text.Encoding.ASCII.GetBytes(
+                $"HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
+            )
+        );
     }
 }

@@ -17,17 +17,18 @@ public sealed class SharedRequestTests
         private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Gate()
-            : base(new FakeServers(Respond))
-        {
-        }
+            : base(new FakeServers(Respond)) { }
 
-        public RaftQueueClient Client => new(new RaftQueueClientOptions
-        {
-            Servers = [FakeServers.First],
-            Handler = this,
-            RequestTimeout = TimeSpan.FromDays(1),
-            MaxBatchWait = LosesFirst ? TimeSpan.FromMilliseconds(10) : Timeout.InfiniteTimeSpan,
-        });
+        public RaftQueueClient Client =>
+            new(
+                new RaftQueueClientOptions
+                {
+                    Servers = [FakeServers.First],
+                    Handler = this,
+                    RequestTimeout = TimeSpan.FromDays(1),
+                    MaxBatchWait = LosesFirst ? TimeSpan.FromMilliseconds(10) : Timeout.InfiniteTimeSpan,
+                }
+            );
 
         public ConcurrentQueue<FakeRequest> Requests => ((FakeServers)InnerHandler!).Requests;
 
@@ -39,23 +40,31 @@ public sealed class SharedRequestTests
         /// <summary>Whether the first request never gets a response, as on a connection that a firewall has dropped.</summary>
         public bool LosesFirst { get; init; }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
-            if (Interlocked.Increment(ref _count) == 1 && LosesFirst) await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
+            if (Interlocked.Increment(ref _count) == 1 && LosesFirst)
+                await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             await _open.Task.WaitAsync(cancellationToken);
             return await base.SendAsync(request, cancellationToken);
         }
 
         private static HttpResponseMessage Respond(FakeRequest request)
         {
-            if (request.Body.Contains("\"bad\"", StringComparison.Ordinal)) return FakeServers.Problem(409, "unique_conflict");
-            if (request.Body.Contains("\"later\"", StringComparison.Ordinal)) return FakeServers.Problem(501, "not_implemented");
+            if (request.Body.Contains("\"bad\"", StringComparison.Ordinal))
+                return FakeServers.Problem(409, "unique_conflict");
+            if (request.Body.Contains("\"later\"", StringComparison.Ordinal))
+                return FakeServers.Problem(501, "not_implemented");
             JsonElement body = JsonDocument.Parse(request.Body).RootElement;
-            if (!body.TryGetProperty("jobs", out JsonElement jobs)) return FakeServers.Json(201, Reply(body));
+            if (!body.TryGetProperty("jobs", out JsonElement jobs))
+                return FakeServers.Json(201, Reply(body));
             return FakeServers.Json(201, $$"""{"jobs":[{{string.Join(',', jobs.EnumerateArray().Select(Reply))}}]}""");
         }
 
-        private static string Reply(JsonElement job) => $$"""{"id":{{job.GetProperty("payload").GetRawText()}},"state":"ready"}""";
+        private static string Reply(JsonElement job) =>
+            $$"""{"id":{{job.GetProperty("payload").GetRawText()}},"state":"ready"}""";
     }
 
     [Fact]
@@ -91,13 +100,17 @@ public sealed class SharedRequestTests
     {
         var gate = new Gate();
         using RaftQueueClient client = gate.Client;
-        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.EnqueueAsync("q", i == 17 ? payload : $"job{i}"))];
+        Task<EnqueuedJob>[] calls =
+        [
+            .. Enumerable.Range(0, 40).Select(i => client.EnqueueAsync("q", i == 17 ? payload : $"job{i}")),
+        ];
         gate.Open();
         RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() => calls[17]);
         Assert.Equal(code, rejected.Code);
         for (int i = 0; i < 40; i++)
         {
-            if (i != 17) Assert.Equal($"job{i}", (await calls[i]).Id);
+            if (i != 17)
+                Assert.Equal($"job{i}", (await calls[i]).Id);
         }
     }
 
@@ -165,6 +178,7 @@ public sealed class SharedRequestTests
     private static async Task UntilAsync(Func<bool> condition)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!condition()) await Task.Delay(5, timeout.Token);
+        while (!condition())
+            await Task.Delay(5, timeout.Token);
     }
 }

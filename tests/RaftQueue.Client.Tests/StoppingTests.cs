@@ -59,13 +59,17 @@ public sealed class StoppingTests : IDisposable
     {
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // bound but not listening, so connections are refused
-        using var client = new RaftQueueClient(new RaftQueueClientOptions
-        {
-            Servers = [new Uri($"http://{closed.LocalEndPoint}")],
-            OnNoResponse = _ => _stop.Cancel(),
-        });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions
+            {
+                Servers = [new Uri($"http://{closed.LocalEndPoint}")],
+                OnNoResponse = _ => _stop.Cancel(),
+            }
+        );
         var options = new WorkerOptions { Queues = ["q"], OnError = error => Assert.Fail(error.Message) };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(TestTimeout);
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done()))
+            .RunAsync(_stop.Token)
+            .WaitAsync(TestTimeout);
     }
 
     [Fact]
@@ -95,12 +99,20 @@ public sealed class StoppingTests : IDisposable
         return response;
     }
 
-    private Task RunAsync(FakeQueue queue, params string[] queues) => RunAsync(queue, queues, error => Assert.Fail(error.Message));
+    private Task RunAsync(FakeQueue queue, params string[] queues) =>
+        RunAsync(queue, queues, error => Assert.Fail(error.Message));
 
     private async Task RunAsync(FakeQueue queue, string[] queues, Action<RaftQueueException> failed)
     {
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromDays(1));
-        var options = new WorkerOptions { Queues = queues, Concurrency = 5, OnError = failed };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(_stop.Token).WaitAsync(TestTimeout);
+        var options = new WorkerOptions
+        {
+            Queues = queues,
+            Concurrency = 5,
+            OnError = failed,
+        };
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done()))
+            .RunAsync(_stop.Token)
+            .WaitAsync(TestTimeout);
     }
 }

@@ -26,21 +26,36 @@ public sealed class WireTests
     [Fact]
     public async Task EnqueueWritesEveryField()
     {
-        var servers = new FakeServers(_ => FakeServers.Json(201, """{"id":"a","state":"scheduled","duplicate":true,"replaced":true,"more":1}"""));
+        var servers = new FakeServers(_ =>
+            FakeServers.Json(201, """{"id":"a","state":"scheduled","duplicate":true,"replaced":true,"more":1}""")
+        );
         using RaftQueueClient client = servers.Client();
-        EnqueuedJob enqueued = await client.EnqueueAsync("mail.eu", new NewJob
-        {
-            Payload = JsonText.Parse(" { \"n\": 1.0, \"n\": 123456789012345678901234567890, \"t\": \"\\u00e4<ä\" } "),
-            Type = "welcome",
-            Priority = 3,
-            Delay = TimeSpan.FromTicks(15_001),
-            Unique = new UniqueOptions("k") { Until = UniqueUntil.Window, Window = TimeSpan.FromSeconds(1), OnConflict = UniqueConflict.Reject },
-            MaxAttempts = 5,
-            Retry = new RetryOptions { Backoff = Backoff.Linear, Base = TimeSpan.FromSeconds(2), Jitter = 0.25 },
-            Keep = TimeSpan.FromDays(40_000),
-            Tags = ["a", "b"],
-            Headers = new Dictionary<string, string> { ["traceparent"] = "00" },
-        });
+        EnqueuedJob enqueued = await client.EnqueueAsync(
+            "mail.eu",
+            new NewJob
+            {
+                Payload = JsonText.Parse(" { \"n\": 1.0, \"n\": 123456789012345678901234567890, \"t\": \"\\u00e4<ä\" } "),
+                Type = "welcome",
+                Priority = 3,
+                Delay = TimeSpan.FromTicks(15_001),
+                Unique = new UniqueOptions("k")
+                {
+                    Until = UniqueUntil.Window,
+                    Window = TimeSpan.FromSeconds(1),
+                    OnConflict = UniqueConflict.Reject,
+                },
+                MaxAttempts = 5,
+                Retry = new RetryOptions
+                {
+                    Backoff = Backoff.Linear,
+                    Base = TimeSpan.FromSeconds(2),
+                    Jitter = 0.25,
+                },
+                Keep = TimeSpan.FromDays(40_000),
+                Tags = ["a", "b"],
+                Headers = new Dictionary<string, string> { ["traceparent"] = "00" },
+            }
+        );
         Assert.Equal(JobState.Scheduled, enqueued.State);
         Assert.True(enqueued.Duplicate && enqueued.Replaced);
         FakeRequest request = servers.Requests.Single();
@@ -49,13 +64,15 @@ public sealed class WireTests
             """
             {"payload":{ "n": 1.0, "n": 123456789012345678901234567890, "t": "\u00e4<ä" },"unique":{"key":"k","until":"window","windowMs":1000,"onConflict":"reject"},"type":"welcome","priority":3,"delayMs":2,"maxAttempts":5,"retry":{"backoff":"linear","baseMs":2000,"jitter":0.25},"keepMs":3456000000000,"tags":["a","b"],"headers":{"traceparent":"00"}}
             """,
-            request.Body);
+            request.Body
+        );
     }
 
     [Fact]
     public async Task SettingsOfAQueueAreTyped()
     {
-        const string Settings = """{"concurrency":5,"rate":{"permits":60,"perMs":6000},"maxJobs":1000,"onFull":"wait","uniqueBy":["/customerId"]"""
+        const string Settings =
+            """{"concurrency":5,"rate":{"permits":60,"perMs":6000},"maxJobs":1000,"onFull":"wait","uniqueBy":["/customerId"]"""
             + ""","defaults":{"leaseMs":60000,"maxAttempts":3,"retry":{"backoff":"fixed"}}}""";
         var servers = new FakeServers(_ => FakeServers.Json(200, $$"""{"name":"a b","settings":{{Settings}}}"""));
         using RaftQueueClient client = servers.Client();
@@ -66,13 +83,19 @@ public sealed class WireTests
             MaxJobs = 1000,
             OnFull = QueueFullBehavior.Wait,
             UniqueBy = ["/customerId"],
-            Defaults = new JobDefaults { MaxAttempts = 3, Retry = new RetryOptions { Backoff = Backoff.Fixed }, Lease = TimeSpan.FromMinutes(1) },
+            Defaults = new JobDefaults
+            {
+                MaxAttempts = 3,
+                Retry = new RetryOptions { Backoff = Backoff.Fixed },
+                Lease = TimeSpan.FromMinutes(1),
+            },
         };
         QueueInfo queue = await client.ChangeQueueAsync("a b", settings);
         await client.PutQueueAsync("a b", queue.Settings);
         Assert.Equal(
             [("PATCH", "/v1/queues/a%20b", Settings), ("PUT", "/v1/queues/a%20b", Settings)],
-            servers.Requests.Select(request => (request.Method, request.Path, request.Body)));
+            servers.Requests.Select(request => (request.Method, request.Path, request.Body))
+        );
     }
 
     private sealed class Address(string city)
@@ -90,45 +113,69 @@ public sealed class WireTests
     {
         Assert.Equal(new Person(1, null) { Country = "NO" }, JsonText.Parse("""{"id":1,"country":"NO"}""").To<Person>());
         Assert.Equal("Oslo", JsonText.From(new { City = "Oslo" }).To<Address>()!.City);
-        Assert.Contains("'id'", Assert.Throws<JsonException>(() => JsonText.Parse("""{"name":"Ada","country":"NO"}""").To<Person>()).Message, StringComparison.Ordinal);
-        Assert.Contains("'country'", Assert.Throws<JsonException>(() => JsonText.Parse("""{"id":1}""").To<Person>()).Message, StringComparison.Ordinal);
-        Assert.Contains("'city'", Assert.Throws<JsonException>(() => JsonText.Parse("{}").To<Address>()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "'id'",
+            Assert.Throws<JsonException>(() => JsonText.Parse("""{"name":"Ada","country":"NO"}""").To<Person>()).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "'country'",
+            Assert.Throws<JsonException>(() => JsonText.Parse("""{"id":1}""").To<Person>()).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "'city'",
+            Assert.Throws<JsonException>(() => JsonText.Parse("{}").To<Address>()).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task AWatcherResumesAfterTheLastEventOnTheNextServer()
     {
-        var servers = new FakeServers(request => FakeServers.Json(200, request.After switch
-        {
-            null => """
-                : events follow
+        var servers = new FakeServers(request =>
+            FakeServers.Json(
+                200,
+                request.After switch
+                {
+                    null => """
+                    : events follow
 
-                id: 7.0
-                data: {"job":"a","queue":"q","to":"ready","at":"2026-01-01T04:00:00.000Z"}
+                    id: 7.0
+                    data: {"job":"a","queue":"q","to":"ready","at":"2026-01-01T04:00:00.000Z"}
 
-                id: 7.1
-                data: {"job":"a","queue":"q","from":"ready","to":"dead","at":"2026-01-01T04:00:00.000Z"}
-
-
-                """,
-            _ => """
-                id: 9
-                event: gap
-                data: {}
+                    id: 7.1
+                    data: {"job":"a","queue":"q","from":"ready","to":"dead","at":"2026-01-01T04:00:00.000Z"}
 
 
-                """,
-        }));
+                    """,
+                    _ => """
+                    id: 9
+                    event: gap
+                    data: {}
+
+
+                    """,
+                }
+            )
+        );
         using RaftQueueClient client = servers.Client();
         var seen = new List<JobEvent>();
         await foreach (JobEvent jobEvent in client.WatchAsync("q"))
         {
             seen.Add(jobEvent);
-            if (seen.Count == 3) break;
+            if (seen.Count == 3)
+                break;
         }
 
-        Assert.Equal([("7.0", null, JobState.Ready, false), ("7.1", JobState.Ready, JobState.Dead, false), ("9", null, null, true)], seen.Select(one => (one.Id, one.From, one.To, one.IsGap)));
-        Assert.Equal([("/v1/events?queue=q", null), ("/v1/events?queue=q", "7.1")], servers.Requests.Select(request => (request.Path, request.After)));
+        Assert.Equal(
+            [("7.0", null, JobState.Ready, false), ("7.1", JobState.Ready, JobState.Dead, false), ("9", null, null, true)],
+            seen.Select(one => (one.Id, one.From, one.To, one.IsGap))
+        );
+        Assert.Equal(
+            [("/v1/events?queue=q", null), ("/v1/events?queue=q", "7.1")],
+            servers.Requests.Select(request => (request.Path, request.After))
+        );
     }
 
     [Fact]
@@ -138,19 +185,32 @@ public sealed class WireTests
             {"name":"s","cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"q","job":{"payload":1},"missed":"all","overlap":"skip","paused":false,
              "nextRuns":["2026-01-01T04:00:00.000Z"],"lastError":{"at":"2025-12-31T04:00:00.000Z","code":"queue_full","detail":"Full."}}
             """;
-        var servers = new FakeServers(request => FakeServers.Json(200, request.Path.EndsWith("/run", StringComparison.Ordinal) ? """{"id":"a","state":"ready"}""" : Shown));
+        var servers = new FakeServers(request =>
+            FakeServers.Json(
+                200,
+                request.Path.EndsWith("/run", StringComparison.Ordinal) ? """{"id":"a","state":"ready"}""" : Shown
+            )
+        );
         using RaftQueueClient client = servers.Client();
-        ScheduleInfo schedule = await client.PutScheduleAsync("s", new NewSchedule("q")
-        {
-            Cron = "0 5 * * *",
-            TimeZone = "Europe/Berlin",
-            Job = new NewJob { Payload = JsonText.Parse("1") },
-            Missed = MissedRuns.All,
-            Overlap = ScheduleOverlap.Skip,
-        });
+        ScheduleInfo schedule = await client.PutScheduleAsync(
+            "s",
+            new NewSchedule("q")
+            {
+                Cron = "0 5 * * *",
+                TimeZone = "Europe/Berlin",
+                Job = new NewJob { Payload = JsonText.Parse("1") },
+                Missed = MissedRuns.All,
+                Overlap = ScheduleOverlap.Skip,
+            }
+        );
         Assert.Equal(
-            """{"queue":"q","cron":"0 5 * * *","timeZone":"Europe/Berlin","job":{"payload":1},"missed":"all","overlap":"skip"}""", servers.Requests.Single().Body);
-        Assert.Equal((MissedRuns.All, ScheduleOverlap.Skip, "queue_full"), (schedule.Missed, schedule.Overlap, schedule.LastError!.Code));
+            """{"queue":"q","cron":"0 5 * * *","timeZone":"Europe/Berlin","job":{"payload":1},"missed":"all","overlap":"skip"}""",
+            servers.Requests.Single().Body
+        );
+        Assert.Equal(
+            (MissedRuns.All, ScheduleOverlap.Skip, "queue_full"),
+            (schedule.Missed, schedule.Overlap, schedule.LastError!.Code)
+        );
         Assert.Equal("a", (await client.RunScheduleAsync("s"))!.Id);
         FakeRequest run = servers.Requests.Last();
         Assert.Equal(("/v1/schedules/s/run", "{}"), (run.Path, run.Body));
@@ -160,17 +220,28 @@ public sealed class WireTests
     [Fact]
     public async Task LimitsAreSetReadAndDeleted()
     {
-        const string Stripe = """{"name":"stripe","concurrency":5,"rate":{"permits":10,"perMs":1000,"burst":2},"scope":"cluster","running":3}""";
-        var servers = new FakeServers(request => request switch
-        {
-            { Method: "DELETE" } => FakeServers.Json(204, ""),
-            { Path: "/v1/limits/customer%3A42" } => FakeServers.Problem(404, "not_found"),
-            { Path: "/v1/limits?limit=1000" } => FakeServers.Json(200, $$"""{"limits":[{{Stripe}}]}"""),
-            _ => FakeServers.Json(200, Stripe),
-        });
+        const string Stripe =
+            """{"name":"stripe","concurrency":5,"rate":{"permits":10,"perMs":1000,"burst":2},"scope":"cluster","running":3}""";
+        var servers = new FakeServers(request =>
+            request switch
+            {
+                { Method: "DELETE" } => FakeServers.Json(204, ""),
+                { Path: "/v1/limits/customer%3A42" } => FakeServers.Problem(404, "not_found"),
+                { Path: "/v1/limits?limit=1000" } => FakeServers.Json(200, $$"""{"limits":[{{Stripe}}]}"""),
+                _ => FakeServers.Json(200, Stripe),
+            }
+        );
         using RaftQueueClient client = servers.Client();
-        LimitInfo limit = await client.PutLimitAsync("stripe", 5, new QueueRate(10, TimeSpan.FromSeconds(1)) { Burst = 2 }, LimitScope.Cluster);
-        Assert.Equal("""{"concurrency":5,"rate":{"permits":10,"perMs":1000,"burst":2},"scope":"cluster"}""", servers.Requests.Single().Body);
+        LimitInfo limit = await client.PutLimitAsync(
+            "stripe",
+            5,
+            new QueueRate(10, TimeSpan.FromSeconds(1)) { Burst = 2 },
+            LimitScope.Cluster
+        );
+        Assert.Equal(
+            """{"concurrency":5,"rate":{"permits":10,"perMs":1000,"burst":2},"scope":"cluster"}""",
+            servers.Requests.Single().Body
+        );
         Assert.Equal((LimitScope.Cluster, 3), (limit.Scope, limit.Running));
         Assert.Equal(limit, Assert.Single(await client.GetLimitsAsync()));
         Assert.Equal(limit, await client.GetLimitAsync("stripe"));
@@ -182,9 +253,14 @@ public sealed class WireTests
     [Fact]
     public async Task AJobExposesItsLimitsAndTheOneThatHoldsItBack()
     {
-        var servers = new FakeServers(request => FakeServers.Json(200, request.Method == "POST"
-            ? """{"id":"a","state":"ready"}"""
-            : """{"id":"a","queue":"q","state":"ready","reason":"limit","limit":"stripe","limits":["customer:42","stripe"]}"""));
+        var servers = new FakeServers(request =>
+            FakeServers.Json(
+                200,
+                request.Method == "POST"
+                    ? """{"id":"a","state":"ready"}"""
+                    : """{"id":"a","queue":"q","state":"ready","reason":"limit","limit":"stripe","limits":["customer:42","stripe"]}"""
+            )
+        );
         using RaftQueueClient client = servers.Client();
         await client.EnqueueAsync("q", new NewJob { Limits = ["customer:42", "stripe"] });
         Assert.Equal("""{"limits":["customer:42","stripe"]}""", servers.Requests.Single().Body);
@@ -196,7 +272,12 @@ public sealed class WireTests
     [Fact]
     public async Task AJobOfAnSqsClientHasItsAttributes()
     {
-        var servers = new FakeServers(static _ => FakeServers.Json(200, """{"id":"a","queue":"q","state":"ready","attributes":{"n":{"type":"Number","value":"7"},"raw":{"type":"Binary","base64":"AAH/"}}}"""));
+        var servers = new FakeServers(static _ =>
+            FakeServers.Json(
+                200,
+                """{"id":"a","queue":"q","state":"ready","attributes":{"n":{"type":"Number","value":"7"},"raw":{"type":"Binary","base64":"AAH/"}}}"""
+            )
+        );
         using RaftQueueClient client = servers.Client();
         Job job = (await client.GetJobAsync("a"))!;
         Assert.Equal(new MessageAttribute { Type = "Number", Value = "7" }, job.Attributes["n"]);
@@ -209,7 +290,14 @@ public sealed class WireTests
         const string payload = """{"big":123456789012345678901234567890,"one":1.0,"twice":1,"twice":2,"text":"\u00e4ä"}""";
         var queue = new FakeQueue(payload, "null", "\"text\"");
         using RaftQueueClient client = queue.Servers.Client();
-        IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest(["q"]) { MaxJobs = 10, Wait = TimeSpan.FromSeconds(1), Worker = "me" });
+        IReadOnlyList<Job> jobs = await client.LeaseAsync(
+            new LeaseRequest(["q"])
+            {
+                MaxJobs = 10,
+                Wait = TimeSpan.FromSeconds(1),
+                Worker = "me",
+            }
+        );
         Assert.Equal([payload, null, "\"text\""], jobs.Select(job => job.Payload?.Text));
         Assert.Equal([1L, 2L, 3L], jobs.Select(job => job.Lease!.Fence));
         Assert.True(jobs[2].Payload!.Value.TryGetString(out string? text));
@@ -225,7 +313,11 @@ public sealed class WireTests
         var queue = new FakeQueue("1");
         using RaftQueueClient client = queue.Servers.Client();
         await client.LeaseAsync(new LeaseRequest(["mail=3", "reports=1"]));
-        Assert.StartsWith("""{"queues":[{"name":"mail","weight":3},{"name":"reports","weight":1}],""", queue.Servers.Requests.Single().Body, StringComparison.Ordinal);
+        Assert.StartsWith(
+            """{"queues":[{"name":"mail","weight":3},{"name":"reports","weight":1}],""",
+            queue.Servers.Requests.Single().Body,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The worker must query the queues by name, without their weights, to see whether jobs are held back.</summary>
@@ -236,7 +328,10 @@ public sealed class WireTests
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions { Queues = ["mail=3", "reports=1"], StopWhenEmpty = true };
         await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(CancellationToken.None);
-        Assert.Equal(["/v1/queues/mail", "/v1/queues/reports"], queue.Servers.Requests.Where(request => request.Method == "GET").Select(request => request.Path));
+        Assert.Equal(
+            ["/v1/queues/mail", "/v1/queues/reports"],
+            queue.Servers.Requests.Where(request => request.Method == "GET").Select(request => request.Path)
+        );
     }
 
     [Fact]
@@ -244,9 +339,13 @@ public sealed class WireTests
     {
         var queue = new FakeQueue("1")
         {
-            Before = request => request.Key is null
-                ? null
-                : FakeServers.Json(400, """{"status":400,"code":"invalid_request","detail":"why","errors":[{"pointer":"/queues","detail":"why"}]}"""),
+            Before = request =>
+                request.Key is null
+                    ? null
+                    : FakeServers.Json(
+                        400,
+                        """{"status":400,"code":"invalid_request","detail":"why","errors":[{"pointer":"/queues","detail":"why"}]}"""
+                    ),
         };
         using RaftQueueClient client = queue.Servers.Client();
         Assert.Single(await client.LeaseAsync(new LeaseRequest(["a", "b"])));
@@ -258,31 +357,58 @@ public sealed class WireTests
     public async Task OnlyUndecidedItemsAreRetriedAndResultsKeepTheirOrder()
     {
         int calls = 0;
-        var servers = new FakeServers(_ => FakeServers.Json(200, ++calls switch
-        {
-            1 => """{"results":[{"token":"a","status":"not_applied"},{"token":"b","status":"ok"},{"token":"c","status":"unknown"},{"token":"d","status":"invalid","code":"payload_too_large","detail":"x"}]}""",
-            2 => """{"results":[{"token":"a","status":"ok"},{"token":"c","status":"not_applied"}]}""",
-            _ => """{"results":[{"token":"c","status":"lease_lost"}]}""",
-        }));
+        var servers = new FakeServers(_ =>
+            FakeServers.Json(
+                200,
+                ++calls switch
+                {
+                    1 =>
+                        """{"results":[{"token":"a","status":"not_applied"},{"token":"b","status":"ok"},{"token":"c","status":"unknown"},{"token":"d","status":"invalid","code":"payload_too_large","detail":"x"}]}""",
+                    2 => """{"results":[{"token":"a","status":"ok"},{"token":"c","status":"not_applied"}]}""",
+                    _ => """{"results":[{"token":"c","status":"lease_lost"}]}""",
+                }
+            )
+        );
         using RaftQueueClient client = servers.Client();
-        IReadOnlyList<LeaseResult> results = await client.AckAsync([new("a"), new("b", JsonText.FromString("x")), new("c"), new("d")]);
+        IReadOnlyList<LeaseResult> results = await client.AckAsync([
+            new("a"),
+            new("b", JsonText.FromString("x")),
+            new("c"),
+            new("d"),
+        ]);
         Assert.Equal(["a", "b", "c", "d"], results.Select(result => result.Token));
-        Assert.Equal([LeaseStatus.Ok, LeaseStatus.Ok, LeaseStatus.LeaseLost, LeaseStatus.Invalid], results.Select(result => result.Status));
+        Assert.Equal(
+            [LeaseStatus.Ok, LeaseStatus.Ok, LeaseStatus.LeaseLost, LeaseStatus.Invalid],
+            results.Select(result => result.Status)
+        );
         Assert.Equal("payload_too_large", results[3].Code);
         Assert.Equal(
-            ["""{"acks":[{"token":"a"},{"token":"b","result":"x"},{"token":"c"},{"token":"d"}]}""", """{"acks":[{"token":"a"},{"token":"c"}]}""", """{"acks":[{"token":"c"}]}"""],
-            servers.Requests.Select(request => request.Body));
+            [
+                """{"acks":[{"token":"a"},{"token":"b","result":"x"},{"token":"c"},{"token":"d"}]}""",
+                """{"acks":[{"token":"a"},{"token":"c"}]}""",
+                """{"acks":[{"token":"c"}]}""",
+            ],
+            servers.Requests.Select(request => request.Body)
+        );
     }
 
     [Fact]
     public async Task AMissingResourceIsNull()
     {
-        var servers = new FakeServers(request => FakeServers.Problem(404, request.Path.Contains("queues", StringComparison.Ordinal) ? "queue_not_found" : "job_not_found"));
+        var servers = new FakeServers(request =>
+            FakeServers.Problem(
+                404,
+                request.Path.Contains("queues", StringComparison.Ordinal) ? "queue_not_found" : "job_not_found"
+            )
+        );
         using RaftQueueClient client = servers.Client();
         Assert.Null(await client.GetJobAsync("nope/?x"));
         Assert.Null(await client.CancelAsync("nope"));
         Assert.Null(await client.GetQueueAsync("nope"));
-        Assert.Equal(["GET /v1/jobs/nope%2F%3Fx", "DELETE /v1/jobs/nope", "GET /v1/queues/nope"], servers.Requests.Select(request => $"{request.Method} {request.Path}"));
+        Assert.Equal(
+            ["GET /v1/jobs/nope%2F%3Fx", "DELETE /v1/jobs/nope", "GET /v1/queues/nope"],
+            servers.Requests.Select(request => $"{request.Method} {request.Path}")
+        );
     }
 
     [Fact]
@@ -290,7 +416,16 @@ public sealed class WireTests
     {
         var servers = new FakeServers(_ => FakeServers.Json(200, """{"id":"a","queue":"q","state":"ready","version":8}"""));
         using RaftQueueClient client = servers.Client();
-        Job? job = await client.ChangeAsync("a", new JobChange { Payload = JsonText.Parse("null"), Delay = TimeSpan.FromSeconds(1), Tags = [] }, ifVersion: 7);
+        Job? job = await client.ChangeAsync(
+            "a",
+            new JobChange
+            {
+                Payload = JsonText.Parse("null"),
+                Delay = TimeSpan.FromSeconds(1),
+                Tags = [],
+            },
+            ifVersion: 7
+        );
         Assert.Equal(8, job!.Version);
         FakeRequest request = servers.Requests.Single();
         Assert.Equal("PATCH /v1/jobs/a", $"{request.Method} {request.Path}");
@@ -301,53 +436,76 @@ public sealed class WireTests
     [Fact]
     public async Task APurgeIsTrackedByItsOperationId()
     {
-        var servers = new FakeServers(request => request.Method == "POST"
-            ? FakeServers.Json(202, """{"operation":"o~1"}""")
-            : FakeServers.Json(200, """{"state":"running","matched":5,"changed":3,"skipped":2}"""));
+        var servers = new FakeServers(request =>
+            request.Method == "POST"
+                ? FakeServers.Json(202, """{"operation":"o~1"}""")
+                : FakeServers.Json(200, """{"state":"running","matched":5,"changed":3,"skipped":2}""")
+        );
         using RaftQueueClient client = servers.Client();
         Assert.Equal("o~1", await client.PurgeAsync("a b"));
         Assert.Equal("o~1", await client.RedriveAsync("q"));
-        Assert.Equal(new OperationInfo { State = OperationState.Running, Matched = 5, Changed = 3, Skipped = 2 }, await client.GetOperationAsync("o~1"));
+        Assert.Equal(
+            new OperationInfo
+            {
+                State = OperationState.Running,
+                Matched = 5,
+                Changed = 3,
+                Skipped = 2,
+            },
+            await client.GetOperationAsync("o~1")
+        );
         Assert.Equal(
             ["POST /v1/queues/a%20b/purge", "POST /v1/queues/q/redrive", "GET /v1/operations/o~1"],
-            servers.Requests.Select(request => $"{request.Method} {request.Path}"));
+            servers.Requests.Select(request => $"{request.Method} {request.Path}")
+        );
     }
 
     [Fact]
     public async Task AQueueIsPausedAndResumed()
     {
-        var servers = new FakeServers(request => request.Path.Contains("nobody", StringComparison.Ordinal)
-            ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
-            : FakeServers.Json(200, """{"name":"a b","paused":true,"counts":{}}"""));
+        var servers = new FakeServers(request =>
+            request.Path.Contains("nobody", StringComparison.Ordinal)
+                ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
+                : FakeServers.Json(200, """{"name":"a b","paused":true,"counts":{}}""")
+        );
         using RaftQueueClient client = servers.Client();
         Assert.True((await client.PauseAsync("a b")).Paused);
         Assert.NotNull(await client.ResumeAsync("a b"));
         Assert.Null(await client.ResumeAsync("nobody"));
         Assert.Equal(
             ["POST /v1/queues/a%20b/pause", "POST /v1/queues/a%20b/resume", "POST /v1/queues/nobody/resume"],
-            servers.Requests.Select(request => $"{request.Method} {request.Path}"));
+            servers.Requests.Select(request => $"{request.Method} {request.Path}")
+        );
     }
 
     [Fact]
     public async Task AQueueIsDeleted()
     {
-        var servers = new FakeServers(request => request.Path.Contains("nobody", StringComparison.Ordinal)
-            ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
-            : FakeServers.Json(204, ""));
+        var servers = new FakeServers(request =>
+            request.Path.Contains("nobody", StringComparison.Ordinal)
+                ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
+                : FakeServers.Json(204, "")
+        );
         using RaftQueueClient client = servers.Client();
         Assert.True(await client.DeleteQueueAsync("a b", force: true));
         Assert.False(await client.DeleteQueueAsync("nobody"));
         Assert.Equal(
             ["DELETE /v1/queues/a%20b?force=true", "DELETE /v1/queues/nobody?force=false"],
-            servers.Requests.Select(request => $"{request.Method} {request.Path}"));
+            servers.Requests.Select(request => $"{request.Method} {request.Path}")
+        );
     }
 
     [Fact]
     public async Task QueuesAreReadToTheLastPage()
     {
-        var servers = new FakeServers(request => FakeServers.Json(200, request.Path.Contains("cursor=c~1", StringComparison.Ordinal)
-            ? """{"queues":[{"name":"b","counts":{"dead":2}}]}"""
-            : """{"queues":[{"name":"a","paused":true,"oldestReadyAgeMs":5,"counts":{"ready":1}}],"next":"c~1"}"""));
+        var servers = new FakeServers(request =>
+            FakeServers.Json(
+                200,
+                request.Path.Contains("cursor=c~1", StringComparison.Ordinal)
+                    ? """{"queues":[{"name":"b","counts":{"dead":2}}]}"""
+                    : """{"queues":[{"name":"a","paused":true,"oldestReadyAgeMs":5,"counts":{"ready":1}}],"next":"c~1"}"""
+            )
+        );
         using RaftQueueClient client = servers.Client();
         IReadOnlyList<QueueInfo> queues = await client.GetQueuesAsync();
         Assert.Equal(["a", "b"], queues.Select(queue => queue.Name));
@@ -358,11 +516,16 @@ public sealed class WireTests
     [Fact]
     public async Task ClusterReadsAnUnknownLeaderAsAbsent()
     {
-        var servers = new FakeServers(_ => FakeServers.Json(200, """
-            {"clusterId":"demo","nodeId":2,"version":"0.1.0","shards":[{"id":0,"role":"follower","term":3,"leader":null,"commitIndex":7,"appliedIndex":7,
-             "lastIndex":9,"stateHash":{"index":7,"hash":"abc"},"members":[{"id":1,"http":"http://a","role":"voter","matchIndex":7,"lagMs":0,"reachable":true}],
-             "inDoubt":true,"lacksLog":true}]}
-            """));
+        var servers = new FakeServers(_ =>
+            FakeServers.Json(
+                200,
+                """
+                {"clusterId":"demo","nodeId":2,"version":"0.1.0","shards":[{"id":0,"role":"follower","term":3,"leader":null,"commitIndex":7,"appliedIndex":7,
+                 "lastIndex":9,"stateHash":{"index":7,"hash":"abc"},"members":[{"id":1,"http":"http://a","role":"voter","matchIndex":7,"lagMs":0,"reachable":true}],
+                 "inDoubt":true,"lacksLog":true}]}
+                """
+            )
+        );
         using RaftQueueClient client = servers.Client();
         ClusterInfo cluster = await client.GetClusterAsync();
         Assert.Null(cluster.Shards[0].Leader);

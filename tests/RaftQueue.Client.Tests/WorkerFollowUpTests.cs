@@ -22,15 +22,17 @@ public sealed class WorkerFollowUpTests
     public async Task TheOutcomeSelectsTheFollowUps(string ending, int maxAttempts, string sent)
     {
         var queue = new FakeQueue("1") { MaxAttempts = maxAttempts };
-        Assert.Equal(sent, await RunAsync(queue, _ => Task.FromResult(ending switch
-        {
-            "done" => JobOutcome.Done(),
-            "again" => JobOutcome.Reschedule(TimeSpan.FromDays(1)),
-            "hand back" => JobOutcome.Release(),
-            "fail" => JobOutcome.Failed("bank down"),
-            "dead" => JobOutcome.Dead("card declined"),
-            _ => throw new InvalidOperationException("bank down"),
-        })));
+        Assert.Equal(sent, await RunAsync(queue, _ => Task.FromResult(
+                    ending switch
+                    {
+                        "done" => JobOutcome.Done(),
+                        "again" => JobOutcome.Reschedule(TimeSpan.FromDays(1)),
+                        "hand back" => JobOutcome.Release(),
+                        "fail" => JobOutcome.Failed("bank down"),
+                        "dead" => JobOutcome.Dead("card declined"),
+                        _ => throw new InvalidOperationException("bank down"),
+                    }
+                )));
     }
 
     [Theory]
@@ -88,13 +90,17 @@ public sealed class WorkerFollowUpTests
 
     private static IEnumerable<string> QueuesOf(JsonElement item) =>
         item.TryGetProperty("then", out JsonElement jobs)
-            ? jobs.EnumerateArray().Select(job => job.GetProperty("queue").GetString()!) : [];
+            ? jobs.EnumerateArray().Select(job => job.GetProperty("queue").GetString()!)
+            : [];
 
     /// <summary>
     /// Requests both kinds of follow-up in one run. Returns the accepted verb and the queues of its follow-up jobs.
     /// </summary>
     private async Task<string> RunAsync(
-        FakeQueue queue, Func<CancellationToken, Task<JobOutcome>> end, CancellationToken abort = default)
+        FakeQueue queue,
+        Func<CancellationToken, Task<JobOutcome>> end,
+        CancellationToken abort = default
+    )
     {
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions

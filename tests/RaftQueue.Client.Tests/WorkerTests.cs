@@ -13,17 +13,20 @@ public sealed class WorkerTests
     {
         var queue = new FakeQueue("1", "2", "3", "4", "5", "6");
         await RunAsync(queue, 1, (run, _) => run.Job.Payload!.Value.Text switch
-        {
-            "1" => Task.FromResult(JobOutcome.Done(JsonText.FromString("fine"))),
-            "2" => Task.FromResult(JobOutcome.Failed("not fine", TimeSpan.FromSeconds(2))),
-            "3" => Task.FromResult(JobOutcome.Dead("never")),
-            "4" => Task.FromResult(JobOutcome.Release()),
-            "5" => Task.FromResult(JobOutcome.Reschedule(TimeSpan.FromMinutes(1), JsonText.Parse("[1]"))),
-            _ => throw new InvalidOperationException("thrown"),
-        });
+            {
+                "1" => Task.FromResult(JobOutcome.Done(JsonText.FromString("fine"))),
+                "2" => Task.FromResult(JobOutcome.Failed("not fine", TimeSpan.FromSeconds(2))),
+                "3" => Task.FromResult(JobOutcome.Dead("never")),
+                "4" => Task.FromResult(JobOutcome.Release()),
+                "5" => Task.FromResult(JobOutcome.Reschedule(TimeSpan.FromMinutes(1), JsonText.Parse("[1]"))),
+                _ => throw new InvalidOperationException("thrown"),
+            });
         Assert.Equal(["""{"token":"t1","result":"fine"}"""], queue.Calls("ack").Select(Text));
         IReadOnlyList<JsonElement> nacks = queue.Calls("nack");
-        Assert.Equal(["""{"token":"t2","error":"not fine","delayMs":2000}""", """{"token":"t3","error":"never","dead":true}"""], nacks.Take(2).Select(Text));
+        Assert.Equal(
+            ["""{"token":"t2","error":"not fine","delayMs":2000}""", """{"token":"t3","error":"never","dead":true}"""],
+            nacks.Take(2).Select(Text)
+        );
         string thrown = nacks[2].GetProperty("error").GetString()!;
         Assert.StartsWith("System.InvalidOperationException: thrown", thrown, StringComparison.Ordinal);
         // the error includes the stack trace
@@ -60,7 +63,8 @@ public sealed class WorkerTests
         {
             int now = Interlocked.Increment(ref running);
             InterlockedMax(ref max, now);
-            if (now == 4) full.TrySetResult();
+            if (now == 4)
+                full.TrySetResult();
             await full.Task.WaitAsync(TestTimeout, CancellationToken.None);
             Interlocked.Decrement(ref running);
             return JobOutcome.Done();
@@ -76,7 +80,11 @@ public sealed class WorkerTests
         await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("7");
-            await UntilAsync(() => queue.Calls("extend").Count(extend => Text(extend) == """{"token":"t1","leaseMs":30000,"progress":7}""") >= 3, cancellationToken);
+            await UntilAsync(
+                () =>
+                    queue.Calls("extend").Count(extend => Text(extend) == """{"token":"t1","leaseMs":30000,"progress":7}""") >= 3,
+                cancellationToken
+            );
             return JobOutcome.Done();
         });
         Assert.Single(queue.Calls("ack"));
@@ -87,17 +95,26 @@ public sealed class WorkerTests
     public async Task ProgressIsSentSoonAndOnce()
     {
         const int Day = 86_400_000;
-        var queue = new FakeQueue("1") { RemainingMs = Day, ExtendReply = $$"""{"token":"TOKEN","status":"ok","remainingMs":{{Day}}}""" };
-        await RunAsync(queue, 1, async (run, cancellationToken) =>
+        var queue = new FakeQueue("1")
         {
-            run.Progress = JsonText.Parse("1");
-            await UntilAsync(() => queue.Calls("extend").Count > 0, cancellationToken);
-            await Task.Delay(1500, cancellationToken); // long enough for an unwanted resend
-            run.Progress = JsonText.Parse("2");
-            await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
-            run.Progress = JsonText.Parse("3");
-            return JobOutcome.Done();
-        }, extendEvery: null);
+            RemainingMs = Day,
+            ExtendReply = $$"""{"token":"TOKEN","status":"ok","remainingMs":{{Day}}}""",
+        };
+        await RunAsync(
+            queue,
+            1,
+            async (run, cancellationToken) =>
+            {
+                run.Progress = JsonText.Parse("1");
+                await UntilAsync(() => queue.Calls("extend").Count > 0, cancellationToken);
+                await Task.Delay(1500, cancellationToken); // long enough for an unwanted resend
+                run.Progress = JsonText.Parse("2");
+                await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
+                run.Progress = JsonText.Parse("3");
+                return JobOutcome.Done();
+            },
+            extendEvery: null
+        );
         Assert.Single(queue.Calls("ack"));
         Assert.Equal(["1", "2", "3"], queue.Calls("extend").Select(extend => Text(extend.GetProperty("progress"))));
     }
@@ -107,8 +124,13 @@ public sealed class WorkerTests
     {
         var queue = new FakeQueue([.. Enumerable.Range(0, 200).Select(i => $"{i}")]) { RemainingMs = 86_400_000 };
         using RaftQueueClient client = queue.Servers.Client();
-        var options =
-            new WorkerOptions { Queues = ["q"], Concurrency = 10, StopWhenEmpty = true, ProgressInterval = TimeSpan.FromDays(1) };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 10,
+            StopWhenEmpty = true,
+            ProgressInterval = TimeSpan.FromDays(1),
+        };
         await new Worker(client, options, (run, _) =>
         {
             run.Progress = JsonText.Parse("100");
@@ -148,7 +170,8 @@ public sealed class WorkerTests
     public async Task ALeaseIsGivenUpIfNoNodeRespondsLongAfterItExpired()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };
-        queue.Before = request => IsExtend(request) ? throw new HttpRequestException(HttpRequestError.ConnectionError, "refused") : null;
+        queue.Before = request =>
+            IsExtend(request) ? throw new HttpRequestException(HttpRequestError.ConnectionError, "refused") : null;
         bool lost = false;
         await RunAsync(queue, 1, UntilCancelledAsync, (run, _, _) => lost = run.IsLeaseLost);
         Assert.True(lost);
@@ -158,9 +181,11 @@ public sealed class WorkerTests
     [Fact]
     public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
     {
-        FakeQueue queue = LastAttemptEndedAs("""
+        FakeQueue queue = LastAttemptEndedAs(
+            """
             "state":"dead","error":"lease expired"
-            """);
+            """
+        );
         await RunAsync(queue, 1, async (_, cancellationToken) =>
         {
             await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
@@ -184,22 +209,28 @@ public sealed class WorkerTests
     /// <summary>
     /// Creates a queue that reports the lease as lost. A read returns the job with these JSON fields, or 404 if they are null.
     /// </summary>
-    private static FakeQueue LastAttemptEndedAs(string? fields) => new("1")
-    {
-        MaxAttempts = 1,
-        ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""",
-        Before = request => request.Path != "/v1/jobs/job1" ? null
-            : fields is null ? FakeServers.Problem(404, "job_not_found")
-            : FakeServers.Json(200, $$"""{"id":"job1","queue":"q","createdAt":"2026-01-01T00:00:00.000Z",{{fields}}}"""),
-    };
+    private static FakeQueue LastAttemptEndedAs(string? fields) =>
+        new("1")
+        {
+            MaxAttempts = 1,
+            ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""",
+            Before = request =>
+                request.Path != "/v1/jobs/job1" ? null
+                : fields is null ? FakeServers.Problem(404, "job_not_found")
+                : FakeServers.Json(200, $$"""{"id":"job1","queue":"q","createdAt":"2026-01-01T00:00:00.000Z",{{fields}}}"""),
+        };
 
     [Fact]
     public async Task RejectedProgressDoesNotLoseTheLease()
     {
         var queue = new FakeQueue("1");
-        queue.Before = request => IsExtend(request) && request.Body.Contains("progress", StringComparison.Ordinal)
-            ? FakeServers.Json(200, """{"results":[{"token":"t1","status":"invalid","code":"payload_too_large","detail":"too long"}]}""")
-            : null;
+        queue.Before = request =>
+            IsExtend(request) && request.Body.Contains("progress", StringComparison.Ordinal)
+                ? FakeServers.Json(
+                    200,
+                    """{"results":[{"token":"t1","status":"invalid","code":"payload_too_large","detail":"too long"}]}"""
+                )
+                : null;
         await RunAsync(queue, 1, async (run, cancellationToken) =>
         {
             run.Progress = JsonText.Parse("7");
@@ -215,7 +246,12 @@ public sealed class WorkerTests
     {
         var queue = new FakeQueue("1") { RejectsResults = true };
         LeaseResult? reported = null;
-        await RunAsync(queue, 1, (_, _) => Task.FromResult(JobOutcome.Done(JsonText.FromString("long"))), (_, _, result) => reported = result);
+        await RunAsync(
+            queue,
+            1,
+            (_, _) => Task.FromResult(JobOutcome.Done(JsonText.FromString("long"))),
+            (_, _, result) => reported = result
+        );
         Assert.Equal(["""{"token":"t1"}"""], queue.Calls("ack").Select(Text));
         Assert.Equal(LeaseStatus.Ok, reported!.Status);
     }
@@ -223,7 +259,10 @@ public sealed class WorkerTests
     [Fact]
     public async Task ARequestedCancellationReachesTheHandlerAndEndsTheAttempt()
     {
-        var queue = new FakeQueue("1") { ExtendReply = """{"token":"TOKEN","status":"ok","remainingMs":30000,"cancelRequested":true}""" };
+        var queue = new FakeQueue("1")
+        {
+            ExtendReply = """{"token":"TOKEN","status":"ok","remainingMs":30000,"cancelRequested":true}""",
+        };
         await RunAsync(queue, 1, UntilCancelledAsync);
         Assert.Equal(["""{"token":"t1","error":"cancelled"}"""], queue.Calls("nack").Select(Text));
     }
@@ -265,7 +304,16 @@ public sealed class WorkerTests
     {
         var queue = new FakeQueue("1", "2", "3");
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 5, MaxJobs = 2 }, (_, _) => Task.FromResult(JobOutcome.Done()));
+        var worker = new Worker(
+            client,
+            new WorkerOptions
+            {
+                Queues = ["q"],
+                Concurrency = 5,
+                MaxJobs = 2,
+            },
+            (_, _) => Task.FromResult(JobOutcome.Done())
+        );
         await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal(2, queue.Calls("ack").Count);
     }
@@ -278,8 +326,15 @@ public sealed class WorkerTests
         queue.Before = _ => Interlocked.Decrement(ref left) >= 0 ? FakeServers.Problem(503, "no_leader") : null;
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromMilliseconds(5));
         int errors = 0;
-        var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true, OnError = _ => errors++ };
-        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            StopWhenEmpty = true,
+            OnError = _ => errors++,
+        };
+        await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done()))
+            .RunAsync(CancellationToken.None)
+            .WaitAsync(TestTimeout);
         Assert.Equal(2, queue.Calls("ack").Count);
         Assert.True(errors > 0);
     }
@@ -300,11 +355,20 @@ public sealed class WorkerTests
         Assert.Equal("invalid_request", error.Code);
     }
 
-    private static Task RunAsync(FakeQueue queue, int concurrency, JobHandler handler, Action<JobRun, JobOutcome, LeaseResult>? finished = null) =>
-        RunAsync(queue, concurrency, handler, TimeSpan.FromMilliseconds(20), finished);
+    private static Task RunAsync(
+        FakeQueue queue,
+        int concurrency,
+        JobHandler handler,
+        Action<JobRun, JobOutcome, LeaseResult>? finished = null
+    ) => RunAsync(queue, concurrency, handler, TimeSpan.FromMilliseconds(20), finished);
 
     private static async Task RunAsync(
-        FakeQueue queue, int concurrency, JobHandler handler, TimeSpan? extendEvery, Action<JobRun, JobOutcome, LeaseResult>? finished = null)
+        FakeQueue queue,
+        int concurrency,
+        JobHandler handler,
+        TimeSpan? extendEvery,
+        Action<JobRun, JobOutcome, LeaseResult>? finished = null
+    )
     {
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions
@@ -328,7 +392,8 @@ public sealed class WorkerTests
 
     private static async Task UntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
-        while (!condition()) await Task.Delay(5, cancellationToken);
+        while (!condition())
+            await Task.Delay(5, cancellationToken);
     }
 
     private static void InterlockedMax(ref int max, int value)
@@ -337,7 +402,8 @@ public sealed class WorkerTests
         while (value > seen)
         {
             int before = Interlocked.CompareExchange(ref max, value, seen);
-            if (before == seen) return;
+            if (before == seen)
+                return;
             seen = before;
         }
     }

@@ -124,7 +124,8 @@ public sealed class CheckpointScenarioTests
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(2, 4, 1, 1, 1, 1, 1, 1, 1);
         SimDisk disk = lab.Node(1).Disk;
-        if (older > 0) disk.SaveCheckpoint(new LogIndex(older), new Term(1), Entries.Voters(1, 2, 3));
+        if (older > 0)
+            disk.SaveCheckpoint(new LogIndex(older), new Term(1), Entries.Voters(1, 2, 3));
         disk.Save(new HardState(new Term(4), NodeId.None));
         disk.RestartAt(new LogIndex(10), new Term(4));
         disk.Sync(2);
@@ -186,13 +187,14 @@ public sealed class CheckpointScenarioTests
         lab.Node(3).Receive(index, term, members, crashInside);
     }
 
-    private static Message Append(long previous, long previousTerm) => new()
-    {
-        Kind = MessageKind.Append,
-        From = new NodeId(2),
-        To = new NodeId(1),
-        Term = new Term(5),
-        Index = new LogIndex(previous),
-        LogTerm = new Term(previousTerm),
-    };
+    private static Message Append(long previous, long previousTerm) =>
+        new()
+        {
+            Kind = MessageKind.Append,
+            From = new NodeId(2),
+            To = new NodeId(1),
+            Term = new Term(5),
+            Index = new LogIndex(previous),
+            LogTerm = new Term(previousTerm),
+        };
 }

@@ -24,11 +24,14 @@ public sealed class CodecTests
     [Fact]
     public void AMembershipReadsBackAsItWasWritten() =>
         Prop.ForAll(Records.Where(record => record is not null).ToArbitrary(), record =>
-        {
-            byte[] bytes = record!.Encode();
-            return MembershipRecord.TryDecode(bytes, out MembershipRecord? read) && read!.Equals(record)
-                && read.GetHashCode() == record.GetHashCode() && read.Encode().AsSpan().SequenceEqual(bytes);
-        }).Check(Config.QuickThrowOnFailure);
+            {
+                byte[] bytes = record!.Encode();
+                return MembershipRecord.TryDecode(bytes, out MembershipRecord? read)
+                    && read!.Equals(record)
+                    && read.GetHashCode() == record.GetHashCode()
+                    && read.Encode().AsSpan().SequenceEqual(bytes);
+            })
+            .Check(Config.QuickThrowOnFailure);
 
     [Fact]
     public void WhateverIsDecodedEncodesToTheSameBytes()
@@ -39,7 +42,8 @@ public sealed class CodecTests
         for (int round = 0; round < 60_000; round++)
         {
             byte[] bytes = Mutate(valid, random);
-            if (!MembershipRecord.TryDecode(bytes, out MembershipRecord? record)) continue;
+            if (!MembershipRecord.TryDecode(bytes, out MembershipRecord? record))
+                continue;
             decoded++;
             Assert.Equal(bytes, record!.Encode());
         }
@@ -69,7 +73,9 @@ public sealed class CodecTests
         Assert.Throws<ArgumentException>(() => new MembershipRecord([Entries.Member(0)]));
         Assert.Throws<ArgumentException>(() => new MembershipRecord(Enumerable.Range(1, 32).Select(id => Entries.Member(id))));
         Assert.Throws<ArgumentException>(() => new MembershipRecord([Entries.Member(1) with { Incarnation = Incarnation.None }]));
-        Assert.Throws<ArgumentException>(() => new MembershipRecord([Entries.Member(1) with { PeerAddress = new string('a', 256) }]));
+        Assert.Throws<ArgumentException>(() =>
+            new MembershipRecord([Entries.Member(1) with { PeerAddress = new string('a', 256) }])
+        );
         Assert.Throws<ArgumentException>(() => new MembershipRecord([Entries.Member(1) with { PeerAddress = "\uD800" }]));
     }
 
@@ -102,7 +108,8 @@ public sealed class CodecTests
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
         }
 
-        for (int length = 0; length < bytes.Length; length++) Assert.False(LogEntry.TryParse(bytes.AsMemory(0, length), out _));
+        for (int length = 0; length < bytes.Length; length++)
+            Assert.False(LogEntry.TryParse(bytes.AsMemory(0, length), out _));
         Assert.False(LogEntry.TryParse((byte[])[.. bytes, 0], out _));
         Assert.True(LogEntry.TryParse(bytes, out _));
     }
@@ -121,8 +128,10 @@ public sealed class CodecTests
             byte[] bytes = new byte[EntryHeader.Size + commands.Length];
             commands.CopyTo(bytes.AsSpan(EntryHeader.Size));
             (valid.Header with { Length = commands.Length }).Seal(bytes);
-            if (LogEntry.TryParse(bytes, out _)) parsed++;
-            else rejected++;
+            if (LogEntry.TryParse(bytes, out _))
+                parsed++;
+            else
+                rejected++;
         }
 
         Assert.True(parsed > 100 && rejected > 100, $"{parsed} parsed, {rejected} rejected");
@@ -136,18 +145,29 @@ public sealed class CodecTests
         byte[] bytes = new byte[EntryHeader.Size + (2 * frame.Size)];
         frame.Write(bytes.AsSpan(EntryHeader.Size));
         frame.Write(bytes.AsSpan(EntryHeader.Size + frame.Size));
-        new EntryHeader(EntryHeader.CurrentFormat, 1, Entries.Shard, 2, new Term(1), new LogIndex(1), 0, 2 * frame.Size).Seal(bytes);
+        new EntryHeader(EntryHeader.CurrentFormat, 1, Entries.Shard, 2, new Term(1), new LogIndex(1), 0, 2 * frame.Size).Seal(
+            bytes
+        );
         Assert.False(LogEntry.TryParse(bytes, out _));
     }
 
-    private static MembershipRecord Sample() => new(
-        [Entries.Member(1), Entries.Member(2)],
-        [Entries.Member(3, 7) with { PromoteWhenCaughtUp = true }],
-        [Entries.Member(1), Entries.Member(2), Entries.Member(3)]);
+    private static MembershipRecord Sample() =>
+        new(
+            [Entries.Member(1), Entries.Member(2)],
+            [Entries.Member(3, 7) with { PromoteWhenCaughtUp = true }],
+            [Entries.Member(1), Entries.Member(2), Entries.Member(3)]
+        );
 
-    private static MembershipRecord? TryCreate(IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing)
+    private static MembershipRecord? TryCreate(
+        IEnumerable<MemberInfo> voters,
+        IEnumerable<MemberInfo> learners,
+        IEnumerable<MemberInfo> outgoing
+    )
     {
-        MemberInfo[] votersOnce = [.. voters.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value).Take(MembershipRecord.MaxMembers)];
+        MemberInfo[] votersOnce =
+        [
+            .. voters.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value).Take(MembershipRecord.MaxMembers),
+        ];
         MemberInfo[] learnersOnce = [.. learners.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value)];
         MemberInfo[] outgoingOnce = [.. outgoing.DistinctBy(member => member.Id).OrderBy(member => member.Id.Value)];
         return MembershipRecord.FromOrdered(votersOnce, learnersOnce, outgoingOnce);
@@ -171,7 +191,8 @@ public sealed class CodecTests
                     bytes.Insert(at, (byte)random.NextBelow(256));
                     break;
                 default:
-                    if (bytes.Count > 1) bytes.RemoveAt(at);
+                    if (bytes.Count > 1)
+                        bytes.RemoveAt(at);
                     break;
             }
         }

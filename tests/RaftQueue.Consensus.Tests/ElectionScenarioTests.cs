@@ -88,7 +88,11 @@ public sealed class ElectionScenarioTests
         // A duplicated request from the same term finds that the votes are already cast.
         foreach (int voter in new[] { 1, 2 })
         {
-            lab[voter].Step(VoteOf(3, voter, term.Value, lab[voter].LastTerm.Value, lab[voter].LastIndex.Value, force: true), lab.NowMs);
+            lab[voter]
+                .Step(
+                    VoteOf(3, voter, term.Value, lab[voter].LastTerm.Value, lab[voter].LastIndex.Value, force: true),
+                    lab.NowMs
+                );
             lab.Node(voter).Drain();
         }
 
@@ -235,11 +239,23 @@ public sealed class ElectionScenarioTests
         MembershipRecord members = Entries.Voters(1, 2, 3);
         var disk = new SimDisk();
         disk.Append([LogEntry.ForMembership(Entries.Shard, new Term(1), new LogIndex(1), 0, members), Entries.Job(1, 2, 1)]);
-        var options = new RaftOptions { Self = new NodeId(3), SelfIncarnation = members.Voters[2].Incarnation, Shard = Entries.Shard };
-        var node = new RaftNode(options, new RaftStart { VoteFloor = (new Term(5), new LogIndex(3)) }, disk, new SplitMix64(1), 0);
+        var options = new RaftOptions
+        {
+            Self = new NodeId(3),
+            SelfIncarnation = members.Voters[2].Incarnation,
+            Shard = Entries.Shard,
+        };
+        var node = new RaftNode(
+            options,
+            new RaftStart { VoteFloor = (new Term(5), new LogIndex(3)) },
+            disk,
+            new SplitMix64(1),
+            0
+        );
         Assert.True(node.LacksLog);
         node.Step(AppendOf(leader: 1, term: 5, Entries.Job(5, 3, 2)), 10);
-        if (isInspected) Assert.False(node.LacksLog);
+        if (isInspected)
+            Assert.False(node.LacksLog);
         node.Step(AppendOf(leader: 2, term: 6, Entries.Job(4, 3, 3)), 20);
         Assert.Equal(new Term(4), node.LastTerm);
         Assert.False(node.LacksLog);
@@ -251,10 +267,16 @@ public sealed class ElectionScenarioTests
         MembershipRecord members = Entries.Voters(1);
         var disk = new SimDisk();
         disk.Append([LogEntry.ForMembership(Entries.Shard, new Term(1), new LogIndex(1), 0, members)]);
-        var options = new RaftOptions { Self = new NodeId(1), SelfIncarnation = members.Voters[0].Incarnation, Shard = Entries.Shard };
+        var options = new RaftOptions
+        {
+            Self = new NodeId(1),
+            SelfIncarnation = members.Voters[0].Incarnation,
+            Shard = Entries.Shard,
+        };
         var node = new RaftNode(options, new RaftStart { HardState = null }, disk, new SplitMix64(1), 0);
         Assert.False(node.CanVote);
-        for (long now = 0; now < 5_000; now += 50) node.Tick(now);
+        for (long now = 0; now < 5_000; now += 50)
+            node.Tick(now);
         node.Step(VoteOf(2, 1, 5, 9, 9), 5_000);
         Assert.Equal(Role.Follower, node.Role);
         Assert.Empty(node.Effects.Messages);
@@ -268,7 +290,10 @@ public sealed class ElectionScenarioTests
         lab.Cut(1, 2);
         lab.Propose(1);
         Assert.True(lab[1].TransferLeadership(new NodeId(2), lab.NowMs));
-        Assert.Equal(ProposeResult.Transferring, lab[1].Propose(Entries.Job(lab[1].Term.Value, lab[1].LastIndex.Value + 1, 1), lab.NowMs));
+        Assert.Equal(
+            ProposeResult.Transferring,
+            lab[1].Propose(Entries.Job(lab[1].Term.Value, lab[1].LastIndex.Value + 1, 1), lab.NowMs)
+        );
         lab.Settle();
         Assert.Equal(Role.Leader, lab[1].Role);
 
@@ -325,34 +350,37 @@ public sealed class ElectionScenarioTests
         Assert.Equal(now, lab[3].Term);
     }
 
-    private static Message Of(MessageKind kind, int from, int to, long term) => new()
-    {
-        Kind = kind,
-        From = new NodeId(from),
-        To = new NodeId(to),
-        Term = new Term(term),
-    };
+    private static Message Of(MessageKind kind, int from, int to, long term) =>
+        new()
+        {
+            Kind = kind,
+            From = new NodeId(from),
+            To = new NodeId(to),
+            Term = new Term(term),
+        };
 
-    private static Message AppendOf(int leader, long term, LogEntry entry) => new()
-    {
-        Kind = MessageKind.Append,
-        Shard = Entries.Shard,
-        From = new NodeId(leader),
-        To = new NodeId(3),
-        Term = new Term(term),
-        Index = entry.Index.Previous,
-        LogTerm = new Term(1),
-        Entries = [entry],
-    };
+    private static Message AppendOf(int leader, long term, LogEntry entry) =>
+        new()
+        {
+            Kind = MessageKind.Append,
+            Shard = Entries.Shard,
+            From = new NodeId(leader),
+            To = new NodeId(3),
+            Term = new Term(term),
+            Index = entry.Index.Previous,
+            LogTerm = new Term(1),
+            Entries = [entry],
+        };
 
-    private static Message VoteOf(int candidate, int to, long term, long lastTerm = 0, long lastIndex = 0, bool force = false) => new()
-    {
-        Kind = MessageKind.Vote,
-        From = new NodeId(candidate),
-        To = new NodeId(to),
-        Term = new Term(term),
-        LogTerm = new Term(lastTerm),
-        Index = new LogIndex(lastIndex),
-        Force = force,
-    };
+    private static Message VoteOf(int candidate, int to, long term, long lastTerm = 0, long lastIndex = 0, bool force = false) =>
+        new()
+        {
+            Kind = MessageKind.Vote,
+            From = new NodeId(candidate),
+            To = new NodeId(to),
+            Term = new Term(term),
+            LogTerm = new Term(lastTerm),
+            Index = new LogIndex(lastIndex),
+            Force = force,
+        };
 }

@@ -3,7 +3,8 @@ using RaftQueue.Consensus.Tests.Support;
 namespace RaftQueue.Consensus.Tests;
 
 /// <summary>
-/// Tests <see cref="RaftNode.HasCapacity"/>: whether a leader with free disk space may accept new work while other disks are full.
+/// Tests <see cref="RaftNode.HasCapacity"/>: whether a leader with free disk space may accept new work while other disks are
+/// full.
 /// </summary>
 public sealed class FullDiskScenarioTests
 {

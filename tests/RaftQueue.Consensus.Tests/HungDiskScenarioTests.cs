@@ -55,7 +55,8 @@ public sealed class HungDiskScenarioTests
     {
         var lab = new Lab(5);
         lab.Elect(1);
-        for (int id = 3; id <= 5; id++) Hang(lab, id);
+        for (int id = 3; id <= 5; id++)
+            Hang(lab, id);
         Term term = lab[1].Term;
         lab.Advance(LongMs);
         Assert.Equal((Role.Leader, term), (lab[1].Role, lab[1].Term));
@@ -96,7 +97,12 @@ public sealed class HungDiskScenarioTests
         lab.StuckDisks.Remove(2);
         lab[2].IsLogStalled = false;
         lab.Advance(LongMs);
-        Assert.Contains(lab[3].Role == Role.Leader ? 3 : lab[2].Role == Role.Leader ? 2 : 0, new[] { 2, 3 });
+        Assert.Contains(
+            lab[3].Role == Role.Leader ? 3
+                : lab[2].Role == Role.Leader ? 2
+                : 0,
+            new[] { 2, 3 }
+        );
     }
 
     [Fact]

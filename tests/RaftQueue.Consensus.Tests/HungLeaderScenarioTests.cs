@@ -21,7 +21,8 @@ public sealed class HungLeaderScenarioTests
     [Fact]
     public void TheLeaderStaysAsLongAsAllNodesAreStalled()
     {
-        for (int id = 1; id <= 3; id++) Hang(id);
+        for (int id = 1; id <= 3; id++)
+            Hang(id);
         _lab.Advance(20 * TimeoutMs);
         Assert.False(StepsDownForApply(20 * TimeoutMs));
 
@@ -181,16 +182,17 @@ public sealed class HungLeaderScenarioTests
 
     private void Hang(int id) => _lab[id].ApplyStuckSinceMs = _lab.NowMs;
 
-    private Message HeartbeatReply(ulong round, long? stuckMs, bool unfit) => new()
-    {
-        Kind = MessageKind.HeartbeatReply,
-        Shard = Entries.Shard,
-        From = new NodeId(3),
-        To = new NodeId(1),
-        Term = _lab[1].Term,
-        Context = round,
-        Unfit = unfit,
-        ApplyStuckMs = stuckMs,
-        FromIncarnation = Entries.Member(3).Incarnation,
-    };
+    private Message HeartbeatReply(ulong round, long? stuckMs, bool unfit) =>
+        new()
+        {
+            Kind = MessageKind.HeartbeatReply,
+            Shard = Entries.Shard,
+            From = new NodeId(3),
+            To = new NodeId(1),
+            Term = _lab[1].Term,
+            Context = round,
+            Unfit = unfit,
+            ApplyStuckMs = stuckMs,
+            FromIncarnation = Entries.Member(3).Incarnation,
+        };
 }

@@ -33,7 +33,10 @@ public sealed class MembershipScenarioTests
         var lab = new Lab(3);
         lab.Elect(1);
         lab.Isolate(1);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(3)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(3)), lab.NowMs)
+        );
         lab.Settle();
         Assert.True(lab[1].Membership!.IsJoint);
         Assert.True(lab[1].MembershipIndex > lab[1].CommitIndex);
@@ -55,12 +58,19 @@ public sealed class MembershipScenarioTests
 
         // Removing node 4 from {1..5} needs three of five in the old half and three of four in the new one. Nodes 1 and 2 alone
         // cannot commit.
-        foreach (int away in new[] { 3, 4, 5 }) lab.Isolate(away);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(4)), lab.NowMs));
+        foreach (int away in new[] { 3, 4, 5 })
+            lab.Isolate(away);
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(4)), lab.NowMs)
+        );
         lab.Settle();
         Assert.True(lab[1].Membership!.IsJoint);
         Assert.True(lab[1].MembershipIndex > lab[1].CommitIndex);
-        Assert.Equal(MembershipChangeResult.InProgress, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(5)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.InProgress,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(5)), lab.NowMs)
+        );
         lab.HealLinks();
         lab.Advance(1_500);
         RaftNode leader = lab[lab.Leader()];
@@ -72,7 +82,10 @@ public sealed class MembershipScenarioTests
     {
         var lab = new Lab(3);
         lab.Elect(1);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(3)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(3)), lab.NowMs)
+        );
         lab.Settle();
         Assert.Equal([1, 2], lab[1].Membership!.Voters.Select(voter => voter.Id.Value));
 
@@ -90,7 +103,10 @@ public sealed class MembershipScenarioTests
     {
         var lab = new Lab(3);
         lab.Elect(1);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs)
+        );
         lab.Advance(100);
         Assert.NotEqual(1, lab.Leader());
         Assert.Equal([2, 3], lab[lab.Leader()].Membership!.Voters.Select(voter => voter.Id.Value));
@@ -105,12 +121,16 @@ public sealed class MembershipScenarioTests
     {
         var lab = new Lab(3);
         lab.Elect(1);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs)
+        );
         lab.Node(1).Drain();
         for (int round = 0; round < 10; round++)
         {
             lab.Deliver(message => !message.Entries.Any(entry => entry.Membership is { IsJoint: false }));
-            for (int id = 1; id <= 3; id++) lab.Sync(id);
+            for (int id = 1; id <= 3; id++)
+                lab.Sync(id);
         }
 
         Assert.Equal([2, 3], lab[1].Membership!.Voters.Select(voter => voter.Id.Value));
@@ -130,12 +150,16 @@ public sealed class MembershipScenarioTests
     {
         var lab = new Lab(4);
         lab.Elect(1);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(1)), lab.NowMs)
+        );
         lab.Node(1).Drain();
         for (int round = 0; round < 10; round++)
         {
             lab.Deliver(message => !message.Entries.Any(entry => entry.Membership is { IsJoint: false }));
-            for (int id = 1; id <= 4; id++) lab.Sync(id);
+            for (int id = 1; id <= 4; id++)
+                lab.Sync(id);
         }
 
         Assert.Equal([2, 3, 4], lab[1].Membership!.Voters.Select(voter => voter.Id.Value));
@@ -158,18 +182,24 @@ public sealed class MembershipScenarioTests
     public void ALearnerIsPromotedOnlyWhenItHoldsTheMembershipThatNamesIt()
     {
         var lab = new Lab(4, bootstrap: false);
-        foreach (int id in new[] { 1, 2, 3 }) lab.Node(id).Start();
-        foreach (int id in new[] { 1, 2, 3 }) lab.Node(id).Bootstrap(Entries.Voters(1, 2, 3));
+        foreach (int id in new[] { 1, 2, 3 })
+            lab.Node(id).Start();
+        foreach (int id in new[] { 1, 2, 3 })
+            lab.Node(id).Bootstrap(Entries.Voters(1, 2, 3));
         lab.Node(4).Start();
         lab.Elect(1);
         lab.Propose(1, count: 6, extraBytes: 200);
         lab.Settle();
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.AddLearner(Entries.Member(4)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.AddLearner(Entries.Member(4)), lab.NowMs)
+        );
         lab.Node(1).Drain();
         for (int round = 0; round < 10; round++)
         {
             lab.Deliver(message => message.To.Value != 4 || !message.Entries.Any(entry => entry.Index >= lab[1].MembershipIndex));
-            for (int id = 1; id <= 4; id++) lab.Sync(id);
+            for (int id = 1; id <= 4; id++)
+                lab.Sync(id);
         }
 
         LogIndex named = lab[1].MembershipIndex;
@@ -185,15 +215,20 @@ public sealed class MembershipScenarioTests
     public void ALearnerIsReplicatedToButNotCountedUntilItIsPromoted()
     {
         var lab = new Lab(4, bootstrap: false);
-        foreach (int id in new[] { 1, 2, 3 }) lab.Node(id).Start();
-        foreach (int id in new[] { 1, 2, 3 }) lab.Node(id).Bootstrap(Entries.Voters(1, 2, 3));
+        foreach (int id in new[] { 1, 2, 3 })
+            lab.Node(id).Start();
+        foreach (int id in new[] { 1, 2, 3 })
+            lab.Node(id).Bootstrap(Entries.Voters(1, 2, 3));
         lab.Node(4).Start();
         lab.Elect(1);
         var add = MembershipChange.AddLearner(Entries.Member(4));
         Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(add, lab.NowMs));
         lab.Isolate(4);
         lab.Advance(60);
-        Assert.Equal(MembershipChangeResult.NotCaughtUp, lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.NotCaughtUp,
+            lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs)
+        );
         lab.HealLinks();
         lab.Cut(1, 2);
         lab.Cut(1, 3);
@@ -204,11 +239,20 @@ public sealed class MembershipScenarioTests
         Assert.Equal(before, lab[1].CommitIndex);
         lab.HealLinks();
         lab.Advance(100);
-        Assert.Equal(MembershipChangeResult.Accepted, lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.Accepted,
+            lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs)
+        );
         lab.Settle();
         Assert.Equal(4, lab[1].Membership!.Voters.Count);
-        Assert.Equal(MembershipChangeResult.AlreadyDone, lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs));
-        Assert.Equal(MembershipChangeResult.Unknown, lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(9)), lab.NowMs));
+        Assert.Equal(
+            MembershipChangeResult.AlreadyDone,
+            lab[1].ProposeMembershipChange(MembershipChange.Promote(new NodeId(4)), lab.NowMs)
+        );
+        Assert.Equal(
+            MembershipChangeResult.Unknown,
+            lab[1].ProposeMembershipChange(MembershipChange.Remove(new NodeId(9)), lab.NowMs)
+        );
     }
 
     [Fact]
@@ -222,18 +266,20 @@ public sealed class MembershipScenarioTests
         Assert.False(lab[3].CanVote);
 
         // The node grants no vote under its old identity, even for a forced request.
-        lab[3].Step(
-            new Message
-            {
-                Kind = MessageKind.Vote,
-                From = new NodeId(2),
-                To = new NodeId(3),
-                Term = new Term(50),
-                LogTerm = new Term(9),
-                Index = new LogIndex(99),
-                Force = true,
-            },
-            lab.NowMs);
+        lab[3]
+            .Step(
+                new Message
+                {
+                    Kind = MessageKind.Vote,
+                    From = new NodeId(2),
+                    To = new NodeId(3),
+                    Term = new Term(50),
+                    LogTerm = new Term(9),
+                    Index = new LogIndex(99),
+                    Force = true,
+                },
+                lab.NowMs
+            );
         lab.Sync(3);
         Assert.All(lab.InFlight, packet => Assert.True(packet.Message.Reject));
         lab.InFlight.Clear();
@@ -259,7 +305,13 @@ public sealed class MembershipScenarioTests
         lab.NowMs = lab[1].NextDeadlineMs;
         lab[1].Tick(lab.NowMs);
         lab.Node(1).Drain();
-        var reply = new Message { Kind = MessageKind.PreVoteReply, From = new NodeId(2), To = new NodeId(1), Term = new Term(1) };
+        var reply = new Message
+        {
+            Kind = MessageKind.PreVoteReply,
+            From = new NodeId(2),
+            To = new NodeId(1),
+            Term = new Term(1),
+        };
         reply.FromIncarnation = new Incarnation(31337);
         lab[1].Step(reply, lab.NowMs);
         Assert.Equal(Role.PreCandidate, lab[1].Role);

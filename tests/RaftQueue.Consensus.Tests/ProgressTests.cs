@@ -50,7 +50,13 @@ public sealed class ProgressTests
     [InlineData(10, 0, true, 1, 1)]
     [InlineData(9, 7, false, 11, 11)]
     [InlineData(11, 7, false, 11, 11)]
-    public void ARejectedProbeFallsBackToTheLastPossibleMatch(long rejected, long possible, bool isCurrent, long next, long nextIfReplayed)
+    public void ARejectedProbeFallsBackToTheLastPossibleMatch(
+        long rejected,
+        long possible,
+        bool isCurrent,
+        long next,
+        long nextIfReplayed
+    )
     {
         var peer = new Progress(Entries.Member(2), new LogIndex(11));
         Assert.Equal(isCurrent, peer.HandleRejection(new LogIndex(rejected), new LogIndex(possible)));

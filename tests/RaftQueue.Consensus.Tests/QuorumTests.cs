@@ -32,7 +32,8 @@ public sealed class QuorumTests
         // The outgoing voters are 1, 2 and 3, and the incoming voters are 3, 4 and 5.
         var members = new MembershipRecord(
             [Entries.Member(3), Entries.Member(4), Entries.Member(5)],
-            outgoing: [Entries.Member(1), Entries.Member(2), Entries.Member(3)]);
+            outgoing: [Entries.Member(1), Entries.Member(2), Entries.Member(3)]
+        );
         Assert.Equal(expected, Quorum.Reached(members, id => values[id.Value - 1]));
     }
 
@@ -42,7 +43,8 @@ public sealed class QuorumTests
         var members = new MembershipRecord(
             [Entries.Member(1), Entries.Member(2)],
             [Entries.Member(3, 999)],
-            [Entries.Member(1), Entries.Member(2), Entries.Member(3)]);
+            [Entries.Member(1), Entries.Member(2), Entries.Member(3)]
+        );
         long[] values = [9, 0, 9];
         Assert.Equal(0, Quorum.Reached(members, id => values[id.Value - 1]));
         Assert.False(members.IsVoter(new NodeId(3)));
@@ -68,7 +70,12 @@ public sealed class QuorumTests
     public void Votes(string votes, int expected)
     {
         MembershipRecord members = Entries.Voters([.. Enumerable.Range(1, votes.Length)]);
-        VoteTally tally = Quorum.Tally(members, id => votes[id.Value - 1] switch { '+' => 1, '-' => -1, _ => 0 });
+        VoteTally tally = Quorum.Tally(members, id => votes[id.Value - 1] switch
+            {
+                '+' => 1,
+                '-' => -1,
+                _ => 0,
+            });
         Assert.Equal((VoteTally)expected, tally);
     }
 }

@@ -27,7 +27,8 @@ public sealed class RandomClusterTests(ITestOutputHelper output)
         string? count = Environment.GetEnvironmentVariable("RAFTQUEUE_SEEDS");
         int seeds = count is null ? DefaultSeeds : int.Parse(count, CultureInfo.InvariantCulture);
         var totals = new Totals();
-        for (int seed = 1; seed <= seeds; seed++) RunReplayable((ulong)seed, nodes, totals);
+        for (int seed = 1; seed <= seeds; seed++)
+            RunReplayable((ulong)seed, nodes, totals);
 
         // Check that the schedules actually exercised the behavior under test.
         Assert.True(totals.Committed > seeds * 5L, $"only {totals} in {seeds} seeds");
@@ -47,15 +48,17 @@ public sealed class RandomClusterTests(ITestOutputHelper output)
         {
             throw new InvalidOperationException(
                 $"Seed {seed} with {nodes} nodes: {failure.Message}. Replay: RAFTQUEUE_SEED={seed} dotnet test -c Release "
-                + $"tests/RaftQueue.Consensus.Tests --filter \"DisplayName~nodes: {nodes}\"",
-                failure);
+                    + $"tests/RaftQueue.Consensus.Tests --filter \"DisplayName~nodes: {nodes}\"",
+                failure
+            );
         }
     }
 
     private static void Run(ulong seed, int nodes, Totals totals, Action<string>? trace = null)
     {
         var cluster = new SimCluster(seed, nodes, trace);
-        for (int step = 0; step < 700; step++) cluster.Step();
+        for (int step = 0; step < 700; step++)
+            cluster.Step();
         string? missing = cluster.Heal(withinMs: 20_000);
         Assert.True(missing is null, $"20 s after all faults ended: {missing}");
         totals.Add(cluster);

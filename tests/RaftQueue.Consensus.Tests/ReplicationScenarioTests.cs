@@ -24,13 +24,18 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         while (lab[1].Role != Role.Leader)
         {
-            lab.Deliver(message => message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply or MessageKind.Vote or MessageKind.VoteReply);
-            for (int id = 1; id <= 3; id++) lab.Sync(id);
+            lab.Deliver(message =>
+                message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply or MessageKind.Vote or MessageKind.VoteReply
+            );
+            for (int id = 1; id <= 3; id++)
+                lab.Sync(id);
         }
 
         for (int i = 0; i < 10; i++)
         {
-            lab.Deliver(message => message.To.Value != 2 && message.From.Value != 2 && message.Entries.All(entry => entry.Term.Value < 4));
+            lab.Deliver(message =>
+                message.To.Value != 2 && message.From.Value != 2 && message.Entries.All(entry => entry.Term.Value < 4)
+            );
             lab.Sync(3);
         }
 
@@ -53,7 +58,8 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Start();
         lab.HealLinks();
         lab.Advance(2_000);
-        for (int id = 1; id <= 5; id++) Assert.Equal(lab.TermsOf(5), lab.TermsOf(id));
+        for (int id = 1; id <= 5; id++)
+            Assert.Equal(lab.TermsOf(5), lab.TermsOf(id));
     }
 
     /// <summary>Otherwise a restarted node would report itself ready before it has applied the entries in its log.</summary>
@@ -70,15 +76,19 @@ public sealed class ReplicationScenarioTests
         lab.Node(2).Drain();
         while (lab[2].Role != Role.Leader)
         {
-            lab.Deliver(message => message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply or MessageKind.Vote or MessageKind.VoteReply);
-            for (int id = 1; id <= 3; id++) lab.Sync(id);
+            lab.Deliver(message =>
+                message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply or MessageKind.Vote or MessageKind.VoteReply
+            );
+            for (int id = 1; id <= 3; id++)
+                lab.Sync(id);
         }
 
         Assert.True(lab[2].CommitIndex > LogIndex.Zero);
         Assert.Equal(LogIndex.Zero, lab[2].KnownCommit);
         Assert.Equal(LogIndex.Zero, lab[3].KnownCommit);
         lab.Advance(500);
-        for (int id = 1; id <= 3; id++) Assert.Equal(lab[2].LastIndex, lab[id].KnownCommit);
+        for (int id = 1; id <= 3; id++)
+            Assert.Equal(lab[2].LastIndex, lab[id].KnownCommit);
     }
 
     [Fact]
@@ -105,7 +115,8 @@ public sealed class ReplicationScenarioTests
         var lab = new Lab(3);
         lab.Elect(1);
         lab.Isolate(3);
-        for (int i = 0; i < 5; i++) lab.Propose(1);
+        for (int i = 0; i < 5; i++)
+            lab.Propose(1);
         lab.Settle();
         lab.Node(1).Disk.IsCold = true;
         lab.HealLinks();
@@ -159,7 +170,8 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).RequestRead();
         lab.Node(1).Drain();
         lab.Drop(message => true);
-        foreach (Message late in old) lab[1].Step(late, lab.NowMs);
+        foreach (Message late in old)
+            lab[1].Step(late, lab.NowMs);
         lab.Node(1).Drain();
         Assert.Equal(1, lab.Checks.ReadsGranted);
         lab.Advance(60);
@@ -180,7 +192,8 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         Deliver(MessageKind.Heartbeat, first);
         Message reply = Assert.Single(lab.InFlight, packet => packet.Message.Kind == MessageKind.HeartbeatReply).Message;
-        for (int i = 0; i < 4; i++) lab[1].Step(reply, lab.NowMs);
+        for (int i = 0; i < 4; i++)
+            lab[1].Step(reply, lab.NowMs);
         lab.Node(1).Drain();
         Assert.Equal(0, lab.Checks.ReadsGranted);
         Deliver(MessageKind.Heartbeat, first == 5 ? 2 : first + 1);
@@ -204,12 +217,15 @@ public sealed class ReplicationScenarioTests
         lab.InFlight.Clear();
         lab.Isolate(1);
         lab.NowMs += 2_000;
-        foreach (int id in new[] { 2, 3 }) lab[id].Tick(lab.NowMs);
+        foreach (int id in new[] { 2, 3 })
+            lab[id].Tick(lab.NowMs);
         lab.Settle();
         lab.NowMs += 100;
-        foreach (int id in new[] { 2, 3 }) lab[id].Tick(lab.NowMs);
+        foreach (int id in new[] { 2, 3 })
+            lab[id].Tick(lab.NowMs);
         lab.Settle();
-        foreach ((Message message, Incarnation _) in waiting) lab[1].Step(message, lab.NowMs);
+        foreach ((Message message, Incarnation _) in waiting)
+            lab[1].Step(message, lab.NowMs);
         lab.Node(1).Drain();
         Assert.Equal(0, lab.Checks.ReadsGranted);
 
@@ -234,16 +250,18 @@ public sealed class ReplicationScenarioTests
             lab.NowMs += 50;
             foreach (int from in new[] { 2, 3 })
             {
-                lab[1].Step(
-                    new Message
-                    {
-                        Kind = MessageKind.HeartbeatReply,
-                        From = new NodeId(from),
-                        To = new NodeId(1),
-                        Term = lab[1].Term,
-                        Context = stale,
-                    },
-                    lab.NowMs);
+                lab[1]
+                    .Step(
+                        new Message
+                        {
+                            Kind = MessageKind.HeartbeatReply,
+                            From = new NodeId(from),
+                            To = new NodeId(1),
+                            Term = lab[1].Term,
+                            Context = stale,
+                        },
+                        lab.NowMs
+                    );
             }
 
             lab[1].Tick(lab.NowMs);
@@ -409,7 +427,8 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(ProposeResult.Accepted, node.Propose(first, 1_000));
         Assert.True(node.AcceptsCommands);
         int accepted = 0;
-        while (node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000) == ProposeResult.Accepted) accepted++;
+        while (node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000) == ProposeResult.Accepted)
+            accepted++;
         Assert.InRange(accepted, 1, 1_000 / EntryHeader.Size);
         Assert.Equal(ProposeResult.Full, node.Propose(Entries.Job(1, node.LastIndex.Value + 1, 1), 1_000));
         Assert.False(node.AcceptsCommands);
@@ -433,12 +452,23 @@ public sealed class ReplicationScenarioTests
 
         Assert.True(lab.Node(1).Propose(2, 0, awaitedElsewhere: false));
         lab.Node(1).Drain();
-        Assert.All(lab.InFlight, packet => Assert.Equal((MessageKind.Append, before.Next), (packet.Message.Kind, packet.Message.Commit)));
+        Assert.All(lab.InFlight, packet =>
+            Assert.Equal((MessageKind.Append, before.Next), (packet.Message.Kind, packet.Message.Commit))
+        );
         lab.Settle();
         Assert.Equal([before.Next, before.Next], [lab[2].CommitIndex, lab[3].CommitIndex]);
 
         long due = lab[1].NextDeadlineMs;
-        Assert.Equal(lab.NowMs + new RaftOptions { Self = default, SelfIncarnation = default, Shard = default }.CommitNoticeMs, due);
+        Assert.Equal(
+            lab.NowMs
+                + new RaftOptions
+                {
+                    Self = default,
+                    SelfIncarnation = default,
+                    Shard = default,
+                }.CommitNoticeMs,
+            due
+        );
         lab[1].Tick(lab.NowMs = due);
         lab.Settle();
         Assert.Equal([before + 2, before + 2], [lab[2].CommitIndex, lab[3].CommitIndex]);
@@ -469,7 +499,14 @@ public sealed class ReplicationScenarioTests
     }
 
     private static Message Append(
-        int from, long term, long previous, long previousTerm, IReadOnlyList<LogEntry>? entries = null, long commit = 0) => new()
+        int from,
+        long term,
+        long previous,
+        long previousTerm,
+        IReadOnlyList<LogEntry>? entries = null,
+        long commit = 0
+    ) =>
+        new()
         {
             Kind = MessageKind.Append,
             From = new NodeId(from),

@@ -12,7 +12,8 @@ public sealed class TranscriptTests
     public static TheoryData<string> Names()
     {
         var names = new TheoryData<string>();
-        foreach (string file in Directory.GetFiles(Folder(), "*.txt").Order(StringComparer.Ordinal)) names.Add(Path.GetFileNameWithoutExtension(file));
+        foreach (string file in Directory.GetFiles(Folder(), "*.txt").Order(StringComparer.Ordinal))
+            names.Add(Path.GetFileNameWithoutExtension(file));
         return names;
     }
 
@@ -23,12 +24,15 @@ public sealed class TranscriptTests
         string file = Path.Combine(Folder(), name + ".txt");
         string[] lines = File.ReadAllLines(file);
         string actual = Transcript.Run(lines);
-        if (Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1") File.WriteAllText(file, actual);
+        if (Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1")
+            File.WriteAllText(file, actual);
         string expected = string.Join('\n', lines) + '\n';
         Assert.True(
             actual == expected || Environment.GetEnvironmentVariable("RAFTQUEUE_WRITE_TRANSCRIPTS") == "1",
-            $"{name} differs starting at line {FirstDifference(expected, actual)}:\n{actual}\nIf the change is intended, run: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
-            + "dotnet test -c Release tests/RaftQueue.Consensus.Tests --filter FullyQualifiedName~Transcript");
+            $"{name} differs starting at line {FirstDifference(expected, actual)}:\n{actual}\n"
+                + $"If the change is intended, run: RAFTQUEUE_WRITE_TRANSCRIPTS=1 "
+                + "dotnet test -c Release tests/RaftQueue.Consensus.Tests --filter FullyQualifiedName~Transcript"
+        );
     }
 
     private static int FirstDifference(string left, string right)
@@ -36,9 +40,11 @@ public sealed class TranscriptTests
         string[] a = left.Split('\n');
         string[] b = right.Split('\n');
         int line = 0;
-        while (line < a.Length && line < b.Length && a[line] == b[line]) line++;
+        while (line < a.Length && line < b.Length && a[line] == b[line])
+            line++;
         return line + 1;
     }
 
-    private static string Folder([CallerFilePath] string thisFile = "") => Path.Combine(Path.GetDirectoryName(thisFile)!, "Transcripts");
+    private static string Folder([CallerFilePath] string thisFile = "") =>
+        Path.Combine(Path.GetDirectoryName(thisFile)!, "Transcripts");
 }

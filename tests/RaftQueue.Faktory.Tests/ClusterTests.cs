@@ -11,8 +11,10 @@ public sealed class ClusterTests
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();
         using FaktoryClient first = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
-        for (int i = 0; i < 3; i++) await first.PushAsync($$"""{"jid":"move-000{{i}}","jobtype":"t","args":[]}""");
-        for (int i = 0; i < 3; i++) Assert.Equal($"move-000{i}", (await first.FetchSoonAsync())["jid"]!.GetValue<string>());
+        for (int i = 0; i < 3; i++)
+            await first.PushAsync($$"""{"jid":"move-000{{i}}","jobtype":"t","args":[]}""");
+        for (int i = 0; i < 3; i++)
+            Assert.Equal($"move-000{i}", (await first.FetchSoonAsync())["jid"]!.GetValue<string>());
 
         using FaktoryClient otherWorker = await FaktoryClient.ConnectAsync(nodes.Address(2), "w2");
         Assert.Equal("+OK", await otherWorker.RequestAsync("""FAIL {"jid":"move-0000"}"""));
@@ -47,7 +49,8 @@ public sealed class ClusterTests
             for (int i = 0; i < Jobs; i++)
             {
                 await producer.PushAsync($$"""{"jid":"steady-{{i:D4}}","jobtype":"t","args":[]}""");
-                if (i == Jobs / 3) _ = nodes.StopAsync(leader);
+                if (i == Jobs / 3)
+                    _ = nodes.StopAsync(leader);
             }
         });
         var done = new List<string>();

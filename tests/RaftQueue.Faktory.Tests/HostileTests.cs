@@ -76,15 +76,38 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     public async Task LinesAreBounded()
     {
         using FaktoryClient client = await node.ConnectAsync();
-        string Job(int bytes) => $$"""{"jid":"{{bytes:D12}}","queue":"long","jobtype":"t","args":["{{new string('x', bytes)}}"]}""";
+        string Job(int bytes) =>
+            $$"""{"jid":"{{bytes:D12}}","queue":"long","jobtype":"t","args":["{{new string('x', bytes)}}"]}""";
         await client.PushAsync(Job(1_000_000));
         Assert.Contains("the limit is 1048576", await client.RequestAsync($"PUSH {Job(1_050_000)}"), StringComparison.Ordinal);
-        foreach (string line in new[] { $"PUSH {Job(1_500_000)}", $"PUSHB [{Job(9_000_000)}]", $"PUSHB [{string.Join(',', Enumerable.Repeat("{}", 500_000))}]", $"ACK {Job(200_000)}", $"NONSENSE {Job(200_000)}", new string('x', 100_000) })
+        foreach (
+            string line in new[]
+            {
+                $"PUSH {Job(1_500_000)}",
+                $"PUSHB [{Job(9_000_000)}]",
+                $"PUSHB [{string.Join(',', Enumerable.Repeat("{}", 500_000))}]",
+                $"ACK {Job(200_000)}",
+                $"NONSENSE {Job(200_000)}",
+                new string('x', 100_000),
+            }
+        )
             Assert.StartsWith("-ERR ", await client.RequestAsync(line), StringComparison.Ordinal);
-        Assert.Contains("excluding its args", await client.RequestAsync($$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "excluding its args",
+            await client.RequestAsync(
+                $$"""PUSH {"jid":"custom-01","jobtype":"t","args":[],"custom":"{{new string('x', 61_000)}}"}"""
+            ),
+            StringComparison.Ordinal
+        );
         string deep = new string('[', 64) + new string(']', 64);
         await client.PushAsync($$"""{"jid":"deep-0064","queue":"deep","jobtype":"t","args":{{deep}}}""");
-        Assert.StartsWith("-ERR ", await client.RequestAsync($$"""PUSH {"jid":"deep-1000","queue":"deep","jobtype":"t","args":{{new string('[', 1000)}}{{new string(']', 1000)}}}"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR ",
+            await client.RequestAsync(
+                $$"""PUSH {"jid":"deep-1000","queue":"deep","jobtype":"t","args":{{new string('[', 1000)}}{{new string(']', 1000)}}}"""
+            ),
+            StringComparison.Ordinal
+        );
         using FaktoryClient worker = await node.ConnectAsync("w1");
         Assert.Equal(1_000_000, (await worker.FetchAsync("long"))!["args"]![0]!.GetValue<string>().Length);
         Assert.Contains(deep, await worker.RequestAsync("FETCH deep"), StringComparison.Ordinal);
@@ -120,7 +143,9 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     public async Task PipelinedCommandsAreServedAfterTheClientStopsSending()
     {
         using FaktoryClient client = await FaktoryClient.DialAsync(node.Address);
-        await client.WriteAsync("HELLO {}\nPUSH {\"jid\":\"piped-001\",\"queue\":\"piped\",\"jobtype\":\"t\",\"args\":[]}\nINFO\n");
+        await client.WriteAsync(
+            "HELLO {}\nPUSH {\"jid\":\"piped-001\",\"queue\":\"piped\",\"jobtype\":\"t\",\"args\":[]}\nINFO\n"
+        );
         client.EndSending();
         Assert.Equal(("+OK", "+OK"), (await client.ReadAsync(), await client.ReadAsync()));
         Assert.Contains("faktory_version", await client.ReadAsync(), StringComparison.Ordinal);
@@ -146,13 +171,27 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         var clients = new List<FaktoryClient>();
         try
         {
-            for (int i = 0; i < 1000; i++) clients.Add(await node.ConnectAsync($"w{i}"));
-            await Task.WhenAll(clients.Select(async (client, i) => await client.PushAsync($$"""{"jid":"crowd-{{i:D4}}","queue":"crowd","jobtype":"t","args":[]}""")));
-            await Task.WhenAll(clients.Select(async client => Assert.Equal("+OK", await client.RequestAsync($$"""ACK {"jid":"{{(await client.FetchSoonAsync("crowd"))["jid"]}}"}"""))));
+            for (int i = 0; i < 1000; i++)
+                clients.Add(await node.ConnectAsync($"w{i}"));
+            await Task.WhenAll(
+                clients.Select(
+                    async (client, i) =>
+                        await client.PushAsync($$"""{"jid":"crowd-{{i:D4}}","queue":"crowd","jobtype":"t","args":[]}""")
+                )
+            );
+            await Task.WhenAll(
+                clients.Select(async client =>
+                    Assert.Equal(
+                        "+OK",
+                        await client.RequestAsync($$"""ACK {"jid":"{{(await client.FetchSoonAsync("crowd"))["jid"]}}"}""")
+                    )
+                )
+            );
         }
         finally
         {
-            foreach (FaktoryClient client in clients) client.Dispose();
+            foreach (FaktoryClient client in clients)
+                client.Dispose();
         }
     }
 }

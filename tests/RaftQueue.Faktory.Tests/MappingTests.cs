@@ -11,11 +11,21 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     public async Task APushedJobIsVisibleInTheHttpApi()
     {
         using FaktoryClient client = await node.ConnectAsync();
-        await client.PushAsync("""{"jid":"http-0001","queue":"http","jobtype":"mail","args":[1.0,12345678901234567890,{"a":"ü"}],"priority":9,"retry":3,"at":"2198-02-03T04:05:06.5+01:00"}""");
+        await client.PushAsync(
+            """{"jid":"http-0001","queue":"http","jobtype":"mail","args":[1.0,12345678901234567890,{"a":"ü"}],"priority":9,"retry":3,"at":"2198-02-03T04:05:06.5+01:00"}"""
+        );
         JsonNode job = (await JobsAsync("http"))[0]!;
         Assert.Equal(
             ("mail", """[1.0,12345678901234567890,{"a":"ü"}]""", 9, 4, "2198-02-03T03:05:06.500Z", "scheduled"),
-            (job["type"]!.GetValue<string>(), TextOf(await node.Http.GetReplyAsync($"/v1/jobs/{job["id"]}"), "payload"), job["priority"]!.GetValue<int>(), job["maxAttempts"]!.GetValue<int>(), job["runAt"]!.GetValue<string>(), job["state"]!.GetValue<string>()));
+            (
+                job["type"]!.GetValue<string>(),
+                TextOf(await node.Http.GetReplyAsync($"/v1/jobs/{job["id"]}"), "payload"),
+                job["priority"]!.GetValue<int>(),
+                job["maxAttempts"]!.GetValue<int>(),
+                job["runAt"]!.GetValue<string>(),
+                job["state"]!.GetValue<string>()
+            )
+        );
     }
 
     [Fact]
@@ -37,7 +47,10 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         using FaktoryClient client = await node.ConnectAsync("w1");
         await client.PushAsync("""{"jid":"bare-0001","jobtype":"t","args":[]}""");
         JsonNode job = (await JobsAsync("default"))[0]!;
-        Assert.Equal((5, 26, "ready"), (job["priority"]!.GetValue<int>(), job["maxAttempts"]!.GetValue<int>(), job["state"]!.GetValue<string>()));
+        Assert.Equal(
+            (5, 26, "ready"),
+            (job["priority"]!.GetValue<int>(), job["maxAttempts"]!.GetValue<int>(), job["state"]!.GetValue<string>())
+        );
         JsonNode fetched = (await client.FetchAsync())!;
         Assert.Equal((25, "default"), (fetched["retry"]!.GetValue<int>(), fetched["queue"]!.GetValue<string>()));
         Assert.Equal(job["createdAt"]!.GetValue<DateTime>(), fetched["created_at"]!.GetValue<DateTime>());
@@ -52,10 +65,19 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
             """;
         await client.PushAsync($$"""{"jid":"kept-0001","queue":"kept","jobtype":"t","args":[],{{Kept.Trim()}}}""");
         string fetched = (await client.RequestAsync("FETCH kept"))!;
-        Assert.All(Kept.Trim().Split(",\"b", 2)[0].Split("\"text\""), part => Assert.Contains(part, fetched, StringComparison.Ordinal));
+        Assert.All(Kept.Trim().Split(",\"b", 2)[0].Split("\"text\""), part =>
+            Assert.Contains(part, fetched, StringComparison.Ordinal)
+        );
         Assert.Equal("a\"b<ü>\u0001", JsonNode.Parse(fetched)!["custom"]!["text"]!.GetValue<string>());
         Assert.Null(JsonNode.Parse(fetched)!.AsObject().FirstOrDefault(static field => field.Key is "at" or "failure").Key);
-        Assert.Equal((20, 600, "[1,2]"), (JsonNode.Parse(fetched)!["backtrace"]!.GetValue<int>(), JsonNode.Parse(fetched)!["reserve_for"]!.GetValue<int>(), JsonNode.Parse(fetched)!["mine"]!.ToJsonString()));
+        Assert.Equal(
+            (20, 600, "[1,2]"),
+            (
+                JsonNode.Parse(fetched)!["backtrace"]!.GetValue<int>(),
+                JsonNode.Parse(fetched)!["reserve_for"]!.GetValue<int>(),
+                JsonNode.Parse(fetched)!["mine"]!.ToJsonString()
+            )
+        );
     }
 
     [Theory]
@@ -94,7 +116,10 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         string line = (await worker.RequestAsync($"FETCH {queue}"))!;
         Assert.DoesNotContain('\n', line);
         JsonNode fetched = JsonNode.Parse(line)!;
-        Assert.Equal((id, arguments, type), (fetched["jid"]!.GetValue<string>(), fetched["args"]!.ToJsonString(), fetched["jobtype"]!.GetValue<string>()));
+        Assert.Equal(
+            (id, arguments, type),
+            (fetched["jid"]!.GetValue<string>(), fetched["args"]!.ToJsonString(), fetched["jobtype"]!.GetValue<string>())
+        );
         Assert.Equal("+OK", await worker.RequestAsync($$"""ACK {"jid":"{{id}}"}"""));
         Assert.Equal("succeeded", (await JobsAsync(queue))[0]!["state"]!.GetValue<string>());
     }
@@ -105,7 +130,9 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         using FaktoryClient client = await node.ConnectAsync("w1");
         foreach (int retry in new[] { -1, 0 })
         {
-            await client.PushAsync($$"""{"jid":"retry-000{{-retry}}","queue":"noretry","jobtype":"t","args":[],"retry":{{retry}}}""");
+            await client.PushAsync(
+                $$"""{"jid":"retry-000{{-retry}}","queue":"noretry","jobtype":"t","args":[],"retry":{{retry}}}"""
+            );
             JsonNode job = (await client.FetchAsync("noretry"))!;
             Assert.Equal("+OK", await client.RequestAsync($$"""FAIL {"jid":"{{job["jid"]}}"}"""));
         }
@@ -133,7 +160,17 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         await slow.PushAsync("""{"jid":"next-0001","queue":"next","jobtype":"t","args":[]}""");
         Assert.NotNull(await slow.FetchAsync("next"));
         await ExpireLeaseAsync("next");
-        Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, $"/v1/jobs/{(await JobsAsync("next"))[0]!["id"]}", """{"delayMs":0}"""u8.ToArray(), "application/json")).Status);
+        Assert.Equal(
+            200,
+            (
+                await node.Http.SendAsync(
+                    HttpMethod.Patch,
+                    $"/v1/jobs/{(await JobsAsync("next"))[0]!["id"]}",
+                    """{"delayMs":0}"""u8.ToArray(),
+                    "application/json"
+                )
+            ).Status
+        );
         Assert.NotNull(await next.FetchSoonAsync("next"));
         Assert.Equal("+OK", await slow.RequestAsync("""ACK {"jid":"next-0001"}"""));
         Assert.Equal("+OK", await slow.RequestAsync("""FAIL {"jid":"next-0001"}"""));
@@ -165,5 +202,6 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         Assert.Equal("scheduled", (await JobsAsync(queue))[0]!["state"]!.GetValue<string>());
     }
 
-    private async Task<JsonArray> JobsAsync(string queue) => (await node.Http.GetReplyAsync($"/v1/jobs?queue={queue}")).Json["jobs"]!.AsArray();
+    private async Task<JsonArray> JobsAsync(string queue) =>
+        (await node.Http.GetReplyAsync($"/v1/jobs?queue={queue}")).Json["jobs"]!.AsArray();
 }

@@ -17,7 +17,16 @@ public sealed class PasswordTests
         {
             using FaktoryClient client = await FaktoryClient.ConnectAsync(node.Address, "w1", Token);
             await client.PushAsync("""{"jid":"pass-0001","jobtype":"t","args":[]}""");
-            foreach (string hello in new[] { """{"v":2}""", """{"v":2,"pwdhash":""}""", """{"v":2,"pwdhash":7}""", $$"""{"v":2,"pwdhash":"{{client.Hash("another-token-as-long")}}"}""", $$"""{"v":2,"pwdhash":"{{client.Hash(Token)}}00"}""" })
+            foreach (
+                string hello in new[]
+                {
+                    """{"v":2}""",
+                    """{"v":2,"pwdhash":""}""",
+                    """{"v":2,"pwdhash":7}""",
+                    $$"""{"v":2,"pwdhash":"{{client.Hash("another-token-as-long")}}"}""",
+                    $$"""{"v":2,"pwdhash":"{{client.Hash(Token)}}00"}""",
+                }
+            )
             {
                 using FaktoryClient other = await FaktoryClient.DialAsync(node.Address);
                 Assert.Equal("-ERR Invalid password", await other.RequestAsync($"HELLO {hello}"));
@@ -55,17 +64,24 @@ public sealed class PasswordTests
         Assert.Equal((address, 7419, isLoopback, false), (read.Text, read.Port, read.IsLoopback, read.IsHttps));
     }
 
-    private static ServerOptions Read(string address, string? setting = null, string? value = null) => SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
-    {
-        ["RaftQueue:ClusterId"] = "test",
-        ["RaftQueue:NodeId"] = "1",
-        ["RaftQueue:DataDirectory"] = "data",
-        ["RaftQueue:Http"] = "http://127.0.0.1:0",
-        ["RaftQueue:Peer"] = "127.0.0.1:9090",
-        ["RaftQueue:Members:0:Id"] = "1",
-        ["RaftQueue:Members:0:Peer"] = "127.0.0.1:9090",
-        ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:80",
-        ["RaftQueue:Faktory"] = address,
-        [setting ?? "RaftQueue:NodeId"] = value ?? "1",
-    }).Build());
+    private static ServerOptions Read(string address, string? setting = null, string? value = null) =>
+        SettingsReader.Read(
+            new ConfigurationBuilder()
+                .AddInMemoryCollection(
+                    new Dictionary<string, string?>
+                    {
+                        ["RaftQueue:ClusterId"] = "test",
+                        ["RaftQueue:NodeId"] = "1",
+                        ["RaftQueue:DataDirectory"] = "data",
+                        ["RaftQueue:Http"] = "http://127.0.0.1:0",
+                        ["RaftQueue:Peer"] = "127.0.0.1:9090",
+                        ["RaftQueue:Members:0:Id"] = "1",
+                        ["RaftQueue:Members:0:Peer"] = "127.0.0.1:9090",
+                        ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:80",
+                        ["RaftQueue:Faktory"] = address,
+                        [setting ?? "RaftQueue:NodeId"] = value ?? "1",
+                    }
+                )
+                .Build()
+        );
 }

@@ -15,13 +15,19 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         using FaktoryClient worker = await node.ConnectAsync("w1");
         Assert.Equal("+OK", await worker.RequestAsync("""BEAT {"wid":"w1"}"""));
         JsonNode job = (await worker.FetchAsync("other", "life"))!;
-        Assert.Equal(("life-0001", "greet", """[1,"two"]"""), (job["jid"]!.GetValue<string>(), job["jobtype"]!.GetValue<string>(), job["args"]!.ToJsonString()));
+        Assert.Equal(
+            ("life-0001", "greet", """[1,"two"]"""),
+            (job["jid"]!.GetValue<string>(), job["jobtype"]!.GetValue<string>(), job["args"]!.ToJsonString())
+        );
 
         // Acknowledge on another connection, as clients with a connection pool do.
         using FaktoryClient other = await node.ConnectAsync("w1");
         Assert.Equal("+OK", await other.RequestAsync("""ACK {"jid":"life-0001"}"""));
         Assert.Equal("+OK", await other.RequestAsync("""ACK {"jid":"life-0001"}"""));
-        Assert.Equal("succeeded", (await node.Http.GetReplyAsync("/v1/jobs?queue=life")).Json["jobs"]![0]!["state"]!.GetValue<string>());
+        Assert.Equal(
+            "succeeded",
+            (await node.Http.GetReplyAsync("/v1/jobs?queue=life")).Json["jobs"]![0]!["state"]!.GetValue<string>()
+        );
         Assert.Equal("+OK", await other.RequestAsync("END"));
         Assert.Null(await other.ReadAsync());
     }
@@ -43,18 +49,46 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         using FaktoryClient worker = await node.ConnectAsync("w1");
         await worker.PushAsync("""{"jid":"fail-0001","queue":"fail","jobtype":"t","args":[],"retry":1}""");
         Assert.Null((await worker.FetchAsync("fail"))!["failure"]);
-        Assert.Equal("+OK", await worker.RequestAsync("""FAIL {"jid":"fail-0001","errtype":"TypeError","message":"boom","backtrace":["at a","at b"]}"""));
+        Assert.Equal(
+            "+OK",
+            await worker.RequestAsync(
+                """FAIL {"jid":"fail-0001","errtype":"TypeError","message":"boom","backtrace":["at a","at b"]}"""
+            )
+        );
         JsonNode job = (await node.Http.GetReplyAsync("/v1/jobs?queue=fail")).Json["jobs"]![0]!;
-        Assert.Equal(("scheduled", "TypeError: boom\nat a\nat b", 2), (job["state"]!.GetValue<string>(), job["error"]!.GetValue<string>(), job["maxAttempts"]!.GetValue<int>()));
+        Assert.Equal(
+            ("scheduled", "TypeError: boom\nat a\nat b", 2),
+            (job["state"]!.GetValue<string>(), job["error"]!.GetValue<string>(), job["maxAttempts"]!.GetValue<int>())
+        );
 
         // Retry now instead of in about 15 seconds.
-        Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, $"/v1/jobs/{job["id"]}", """{"delayMs":0}"""u8.ToArray(), "application/json")).Status);
+        Assert.Equal(
+            200,
+            (
+                await node.Http.SendAsync(
+                    HttpMethod.Patch,
+                    $"/v1/jobs/{job["id"]}",
+                    """{"delayMs":0}"""u8.ToArray(),
+                    "application/json"
+                )
+            ).Status
+        );
         JsonNode again = await worker.FetchSoonAsync("fail");
         JsonNode failure = again["failure"]!;
-        Assert.Equal((0, 1, "TypeError: boom\nat a\nat b"), (failure["retry_count"]!.GetValue<int>(), failure["remaining"]!.GetValue<int>(), failure["message"]!.GetValue<string>()));
+        Assert.Equal(
+            (0, 1, "TypeError: boom\nat a\nat b"),
+            (
+                failure["retry_count"]!.GetValue<int>(),
+                failure["remaining"]!.GetValue<int>(),
+                failure["message"]!.GetValue<string>()
+            )
+        );
         Assert.True(failure["failed_at"]!.GetValue<DateTime>() > DateTime.UtcNow.AddMinutes(-10));
         Assert.Equal("+OK", await worker.RequestAsync("""FAIL {"jid":"fail-0001"}"""));
-        Assert.Equal("dead", (await node.Http.GetReplyAsync("/v1/jobs?queue=fail")).Json["jobs"]![0]!["state"]!.GetValue<string>());
+        Assert.Equal(
+            "dead",
+            (await node.Http.GetReplyAsync("/v1/jobs?queue=fail")).Json["jobs"]![0]!["state"]!.GetValue<string>()
+        );
         // The Go worker repeats FAIL until it receives +OK.
         Assert.Equal("+OK", await worker.RequestAsync("""FAIL {"jid":"fail-0001"}"""));
     }
@@ -74,11 +108,23 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     public async Task ABulkPushReportsTheInvalidJobs()
     {
         using FaktoryClient client = await node.ConnectAsync();
-        string jobs = string.Join(',', Enumerable.Range(0, 2500).Select(static i => $$"""{"jid":"many-{{i:D5}}","queue":"many{{i % 2}}","jobtype":"t","args":[{{i}}]}"""));
+        string jobs = string.Join(
+            ',',
+            Enumerable
+                .Range(0, 2500)
+                .Select(static i => $$"""{"jid":"many-{{i:D5}}","queue":"many{{i % 2}}","jobtype":"t","args":[{{i}}]}""")
+        );
         Assert.Equal("{}", await client.RequestAsync($"PUSHB [{jobs}]"));
         JsonNode info = JsonNode.Parse((await client.RequestAsync("INFO"))!)!;
-        Assert.Equal((1250, 1250), (info["faktory"]!["queues"]!["many0"]!.GetValue<int>(), info["faktory"]!["queues"]!["many1"]!.GetValue<int>()));
-        string errors = (await client.RequestAsync("""PUSHB [{"jid":"good-0001","queue":"mixed","jobtype":"t","args":[]},{"jid":"bad-00001","jobtype":"t"},7]"""))!;
+        Assert.Equal(
+            (1250, 1250),
+            (info["faktory"]!["queues"]!["many0"]!.GetValue<int>(), info["faktory"]!["queues"]!["many1"]!.GetValue<int>())
+        );
+        string errors = (
+            await client.RequestAsync(
+                """PUSHB [{"jid":"good-0001","queue":"mixed","jobtype":"t","args":[]},{"jid":"bad-00001","jobtype":"t"},7]"""
+            )
+        )!;
         Assert.Equal(["", "bad-00001"], JsonNode.Parse(errors)!.AsObject().Select(static error => error.Key));
         using FaktoryClient worker = await node.ConnectAsync("w1");
         Assert.Equal("good-0001", (await worker.FetchAsync("mixed"))!["jid"]!.GetValue<string>());
@@ -106,15 +152,29 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     {
         using FaktoryClient client = await node.ConnectAsync("w1");
         await client.PushAsync("""{"jid":"late-0001","queue":"late","jobtype":"late","args":[],"at":"2199-01-01T00:00:00Z"}""");
-        Assert.Equal("+OK", await client.RequestAsync("""MUTATE {"cmd":"discard","target":"scheduled","filter":{"jobtype":"late"}}"""));
+        Assert.Equal(
+            "+OK",
+            await client.RequestAsync("""MUTATE {"cmd":"discard","target":"scheduled","filter":{"jobtype":"late"}}""")
+        );
         await WaitForAsync("/v1/jobs?queue=late&state=cancelled");
         await client.PushAsync("""{"jid":"dead-0001","queue":"dead","jobtype":"deadly","args":[],"retry":-1}""");
         await client.FetchAsync("dead");
         Assert.Equal("+OK", await client.RequestAsync("""FAIL {"jid":"dead-0001"}"""));
-        Assert.Equal("+OK", await client.RequestAsync("""MUTATE {"cmd":"requeue","target":"dead","filter":{"jobtype":"deadly"}}"""));
+        Assert.Equal(
+            "+OK",
+            await client.RequestAsync("""MUTATE {"cmd":"requeue","target":"dead","filter":{"jobtype":"deadly"}}""")
+        );
         Assert.Equal("dead-0001", (await client.FetchSoonAsync("dead"))["jid"]!.GetValue<string>());
-        Assert.StartsWith("-ERR ", await client.RequestAsync("""MUTATE {"cmd":"kill","target":"retries"}"""), StringComparison.Ordinal);
-        Assert.StartsWith("-ERR ", await client.RequestAsync("""MUTATE {"cmd":"clear","target":"dead","filter":{"jids":["a"]}}"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR ",
+            await client.RequestAsync("""MUTATE {"cmd":"kill","target":"retries"}"""),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "-ERR ",
+            await client.RequestAsync("""MUTATE {"cmd":"clear","target":"dead","filter":{"jids":["a"]}}"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

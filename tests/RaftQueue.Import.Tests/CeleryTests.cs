@@ -8,7 +8,11 @@ public sealed class CeleryTests
     private static readonly RedisCollection Queue = new("celery", JobKind.Waiting, ReadEnd.Right, "celery");
     private static readonly RedisCollection Unacked = new("unacked_index", JobKind.Waiting);
 
-    private static string Message(string embed = """{"callbacks": null, "chain": null, "chord": null}""", string eta = "null", int priority = 0)
+    private static string Message(
+        string embed = """{"callbacks": null, "chain": null, "chord": null}""",
+        string eta = "null",
+        int priority = 0
+    )
     {
         string body = Convert.ToBase64String(Encoding.UTF8.GetBytes($"[[1, 2], {{}}, {embed}]"));
         return $$$"""{"body": "{{{body}}}", "content-type": "application/json", "headers": {"task": "tasks.add", "id": "0c75", "eta": {{{eta}}}, "expires": null, "retries": 1}, "properties": {"body_encoding": "base64", "priority": {{{priority}}}}}""";
@@ -22,11 +26,15 @@ public sealed class CeleryTests
         SourceJob found = Celery.Read(Queue, new Entry(message), message);
         Assert.True(found.Job!.Payload!.Value.TryGetString(out string? payload));
         Assert.Equal(message, Encoding.UTF8.GetString(Convert.FromBase64String(payload)));
-        Assert.Equal(("tasks.add", null, null, "celery:celery:0c75:1"), (found.Job.Type, found.Job.RunAt, found.Job.Priority, found.Job.Unique!.Key));
+        Assert.Equal(
+            ("tasks.add", null, null, "celery:celery:0c75:1"),
+            (found.Job.Type, found.Job.RunAt, found.Job.Priority, found.Job.Unique!.Key)
+        );
     }
 
     [Fact]
-    public void QueueNamesMatchWhatCeleryWorkersExpect() => Assert.Equal("shop-mail_new_a-b", new Celery(null!).MapQueueName("shop.mail:new_a-b"));
+    public void QueueNamesMatchWhatCeleryWorkersExpect() =>
+        Assert.Equal("shop-mail_new_a-b", new Celery(null!).MapQueueName("shop.mail:new_a-b"));
 
     [Theory]
     [InlineData("\"2026-12-23T02:24:17.867002\"")]
@@ -34,7 +42,10 @@ public sealed class CeleryTests
     public void ATimeWithoutAnOffsetIsInUtc(string eta)
     {
         SourceJob found = Celery.Read(Queue, new Entry(""), Message(eta: eta));
-        Assert.Equal(new DateTimeOffset(2026, 12, 23, 2, 24, 17, TimeSpan.Zero), found.Job!.RunAt!.Value.AddMicroseconds(-867002));
+        Assert.Equal(
+            new DateTimeOffset(2026, 12, 23, 2, 24, 17, TimeSpan.Zero),
+            found.Job!.RunAt!.Value.AddMicroseconds(-867002)
+        );
     }
 
     [Fact]
@@ -43,7 +54,12 @@ public sealed class CeleryTests
 
     [Fact]
     public void RedisPriorityZeroMapsToTheHighestPriority() =>
-        Assert.Equal([9, 6, 0], new[] { 0, 3, 9 }.Select(priority => Celery.Read(Queue with { HasPriorities = true }, new Entry(""), Message(priority: priority)).Job!.Priority!.Value));
+        Assert.Equal(
+            [9, 6, 0],
+            new[] { 0, 3, 9 }.Select(priority =>
+                Celery.Read(Queue with { HasPriorities = true }, new Entry(""), Message(priority: priority)).Job!.Priority!.Value
+            )
+        );
 
     [Theory]
     [InlineData("""{"chain": [{"task": "tasks.add"}], "chord": null}""")]

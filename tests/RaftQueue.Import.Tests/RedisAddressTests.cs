@@ -9,7 +9,8 @@ public sealed class RedisAddressTests
     public void ToStringHidesThePassword(string text, string shown) => Assert.Equal(shown, RedisAddress.Parse(text)!.ToString());
 
     [Fact]
-    public void ThePasswordIsUrlDecoded() => Assert.Equal("s@cret", RedisAddress.Parse("redis://:s%40cret@127.0.0.1")!.ToOptions().Password);
+    public void ThePasswordIsUrlDecoded() =>
+        Assert.Equal("s@cret", RedisAddress.Parse("redis://:s%40cret@127.0.0.1")!.ToOptions().Password);
 
     [Theory]
     [InlineData("127.0.0.1:6379")]

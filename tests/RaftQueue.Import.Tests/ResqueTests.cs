@@ -12,7 +12,16 @@ public sealed class ResqueTests
     [Fact]
     public void TheUniqueKeyCombinesNumberAndContent()
     {
-        string[] keys = [.. new Entry[] { new(Job, Number: 1), new(Job, Number: 2), new(Job.Replace('7', '8'), Number: 1), new(Job, Number: 1) }.Select(entry => Resque.Read(Queue, entry).Job!.Unique!.Key)];
+        string[] keys =
+        [
+            .. new Entry[]
+            {
+                new(Job, Number: 1),
+                new(Job, Number: 2),
+                new(Job.Replace('7', '8'), Number: 1),
+                new(Job, Number: 1),
+            }.Select(entry => Resque.Read(Queue, entry).Job!.Unique!.Key),
+        ];
         Assert.Equal(3, keys.Distinct(StringComparer.Ordinal).Count());
         Assert.Equal(keys[0], keys[3]);
     }
@@ -20,15 +29,22 @@ public sealed class ResqueTests
     [Fact]
     public void AFailedJobNamesItsQueue()
     {
-        const string Failed = """{"failed_at":"2026/12/22 10:00:00 UTC","payload":{"class":"Archive","args":[7]},"exception":"IOError","error":"disk full","backtrace":["a"],"worker":"host:1:files","queue":"files"}""";
+        const string Failed =
+            """{"failed_at":"2026/12/22 10:00:00 UTC","payload":{"class":"Archive","args":[7]},"exception":"IOError","error":"disk full","backtrace":["a"],"worker":"host:1:files","queue":"files"}""";
         SourceJob found = Resque.Read(new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left), new Entry(Failed));
-        Assert.Equal(("files", "Archive", "[7]", JobState.Dead, "IOError: disk full"), (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.State, found.Job.Error));
+        Assert.Equal(
+            ("files", "Archive", "[7]", JobState.Dead, "IOError: disk full"),
+            (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.State, found.Job.Error)
+        );
     }
 
     [Fact]
     public void AFailureThatWasRetriedIsIgnored()
     {
-        SourceJob found = Resque.Read(new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left), new Entry("""{"payload":{"class":"Archive","args":[7]},"queue":"files","retried_at":"2026/12/22 11:00:00"}"""));
+        SourceJob found = Resque.Read(
+            new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left),
+            new Entry("""{"payload":{"class":"Archive","args":[7]},"queue":"files","retried_at":"2026/12/22 11:00:00"}""")
+        );
         Assert.Equal((null, null), (found.Job, found.SkipReason));
     }
 }

@@ -8,22 +8,26 @@ public sealed class RqTests
 {
     private static readonly RedisCollection Queue = new("rq:queue:mail", JobKind.Waiting, ReadEnd.Left, "mail");
 
-    private static Dictionary<string, RedisValue> Job => new(StringComparer.Ordinal)
-    {
-        ["data"] = new byte[] { 0x78, 0x9c, 0xff },
-        ["description"] = "shop.send('ada', (1, 2))",
-        ["created_at"] = "2026-12-23T01:24:18Z",
-        ["timeout"] = "180",
-        ["retries_left"] = "3",
-        ["dependency_ids"] = "",
-    };
+    private static Dictionary<string, RedisValue> Job =>
+        new(StringComparer.Ordinal)
+        {
+            ["data"] = new byte[] { 0x78, 0x9c, 0xff },
+            ["description"] = "shop.send('ada', (1, 2))",
+            ["created_at"] = "2026-12-23T01:24:18Z",
+            ["timeout"] = "180",
+            ["retries_left"] = "3",
+            ["dependency_ids"] = "",
+        };
 
     [Fact]
     public void ThePickledCallIsImportedAsBytes()
     {
         NewJob job = Rq.Read(Queue, new Entry("5663"), Job, hasDependents: false, error: null).Job!;
         Assert.Equal([0x78, 0x9c, 0xff], job.PayloadBytes!);
-        Assert.Equal(("shop.send", "application/zlib", 4, TimeSpan.FromMinutes(3)), (job.Type, job.ContentType, job.MaxAttempts, job.Timeout));
+        Assert.Equal(
+            ("shop.send", "application/zlib", 4, TimeSpan.FromMinutes(3)),
+            (job.Type, job.ContentType, job.MaxAttempts, job.Timeout)
+        );
     }
 
     [Fact]
@@ -38,7 +42,11 @@ public sealed class RqTests
     {
         Dictionary<string, RedisValue> second = Job;
         second["dependency_ids"] = """["5663"]""";
-        SourceJob[] both = [Rq.Read(Queue, new Entry("5663"), Job, hasDependents: true, error: null), Rq.Read(Queue, new Entry("6d99"), second, hasDependents: false, error: null)];
+        SourceJob[] both =
+        [
+            Rq.Read(Queue, new Entry("5663"), Job, hasDependents: true, error: null),
+            Rq.Read(Queue, new Entry("6d99"), second, hasDependents: false, error: null),
+        ];
         Assert.All(both, found => Assert.Equal((null, "is part of a flow"), (found.Job, found.SkipReason)));
     }
 }

@@ -11,17 +11,36 @@ public sealed class SidekiqTests
     [Fact]
     public void ArgumentsBecomeThePayloadAndTheClassBecomesTheType()
     {
-        SourceJob found = Sidekiq.Read(Queue, new Entry("""{"retry":5,"queue":"mail","args":[1,{"a":2.0}],"class":"Welcome","jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}"""));
-        Assert.Equal(("mail", "Welcome", """[1,{"a":2.0}]""", 6), (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.MaxAttempts));
-        Assert.Equal("""{"retry":5,"jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}""", found.Job.Headers!["sidekiq"]);
-        Assert.Equal(new UniqueOptions("sidekiq:mail:7260d54f") { Until = UniqueUntil.Window, Window = TimeSpan.FromDays(30) }, found.Job.Unique);
+        SourceJob found = Sidekiq.Read(
+            Queue,
+            new Entry(
+                """{"retry":5,"queue":"mail","args":[1,{"a":2.0}],"class":"Welcome","jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}"""
+            )
+        );
+        Assert.Equal(
+            ("mail", "Welcome", """[1,{"a":2.0}]""", 6),
+            (found.Queue, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.MaxAttempts)
+        );
+        Assert.Equal(
+            """{"retry":5,"jid":"7260d54f","created_at":1797989037.88,"tenant":"acme"}""",
+            found.Job.Headers!["sidekiq"]
+        );
+        Assert.Equal(
+            new UniqueOptions("sidekiq:mail:7260d54f") { Until = UniqueUntil.Window, Window = TimeSpan.FromDays(30) },
+            found.Job.Unique
+        );
     }
 
     /// <summary>Rails creates a new Sidekiq job for each of its own retries.</summary>
     [Fact]
     public void AnActiveJobKeepsItsNameAndId()
     {
-        SourceJob found = Sidekiq.Read(Queue, new Entry("""{"retry":true,"queue":"mail","class":"ActiveJob::Wrapper","wrapped":"Welcome","args":[{"job_id":"41a6","arguments":["ada"],"executions":2}],"jid":"03f1"}"""));
+        SourceJob found = Sidekiq.Read(
+            Queue,
+            new Entry(
+                """{"retry":true,"queue":"mail","class":"ActiveJob::Wrapper","wrapped":"Welcome","args":[{"job_id":"41a6","arguments":["ada"],"executions":2}],"jid":"03f1"}"""
+            )
+        );
         Assert.Equal(("Welcome", 26, "sidekiq:mail:41a6:2"), (found.Job!.Type, found.Job.MaxAttempts, found.Job.Unique!.Key));
     }
 
@@ -32,15 +51,27 @@ public sealed class SidekiqTests
     [InlineData("false", "", 1)]
     public void OnlyTheRemainingAttemptsAreImported(string retry, string count, int left)
     {
-        SourceJob found = Sidekiq.Read(Retry, new Entry($$"""{"retry":{{retry}}{{count}},"queue":"mail","args":[],"class":"Welcome","jid":"1"}""", 1797989060.5));
+        SourceJob found = Sidekiq.Read(
+            Retry,
+            new Entry($$"""{"retry":{{retry}}{{count}},"queue":"mail","args":[],"class":"Welcome","jid":"1"}""", 1797989060.5)
+        );
         Assert.Equal((left, DateTimeOffset.FromUnixTimeMilliseconds(1797989060500)), (found.Job!.MaxAttempts, found.Job.RunAt));
     }
 
     [Fact]
     public void ADeadJobKeepsItsError()
     {
-        SourceJob found = Sidekiq.Read(new RedisCollection("dead", JobKind.Dead), new Entry("""{"retry":2,"queue":"mail","args":[],"class":"Welcome","jid":"1","error_message":"no such host","error_class":"SocketError","retry_count":2}""", 1797989060.5));
-        Assert.Equal((JobState.Dead, "SocketError: no such host", 3, null), (found.Job!.State, found.Job.Error, found.Job.MaxAttempts, found.Job.RunAt));
+        SourceJob found = Sidekiq.Read(
+            new RedisCollection("dead", JobKind.Dead),
+            new Entry(
+                """{"retry":2,"queue":"mail","args":[],"class":"Welcome","jid":"1","error_message":"no such host","error_class":"SocketError","retry_count":2}""",
+                1797989060.5
+            )
+        );
+        Assert.Equal(
+            (JobState.Dead, "SocketError: no such host", 3, null),
+            (found.Job!.State, found.Job.Error, found.Job.MaxAttempts, found.Job.RunAt)
+        );
     }
 
     [Theory]

@@ -15,7 +15,11 @@ public sealed class ApplyLevelTests
     public void AnEntryWithAnUnknownApplyLevelIsNotApplied(byte level)
     {
         using var replica = new Replica();
-        byte[] known = Entries.Build(1, 1_000, [new Command(CommandType.Enqueue, new Incarnation(1), 1, Bodies.Enqueue("mail", single: true, []))]);
+        byte[] known = Entries.Build(
+            1,
+            1_000,
+            [new Command(CommandType.Enqueue, new Incarnation(1), 1, Bodies.Enqueue("mail", single: true, []))]
+        );
         byte[] entry = [.. known];
         Assert.True(EntryHeader.TryRead(entry, out EntryHeader header));
         (header with { ApplyLevel = level }).Seal(entry);

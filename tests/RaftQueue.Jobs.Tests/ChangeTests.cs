@@ -22,7 +22,11 @@ public sealed class ChangeTests : IDisposable
     {
         JobId id = _shard.Enqueue("q", _job)[0];
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q")));
-        Change(id, ChangedFields.Payload | ChangedFields.Priority | ChangedFields.Tags, new PlainJob { Payload = "2", Priority = 5 });
+        Change(
+            id,
+            ChangedFields.Payload | ChangedFields.Priority | ChangedFields.Tags,
+            new PlainJob { Payload = "2", Priority = 5 }
+        );
         _shard.Advance(BackOffMs - 1);
         Assert.Empty(_shard.Lease("q", pullAheadMs: BackOffMs));
         Change(id, ChangedFields.Schedule, new PlainJob { DelayMs = 0 });
@@ -51,8 +55,21 @@ public sealed class ChangeTests : IDisposable
         _shard.Enqueue("q", _job);
         LeaseToken token = Assert.Single(_shard.Lease("q", leaseMs: LeaseMs));
         _shard.Advance(LeaseMs);
-        Change(token.Job, fields, new PlainJob { Payload = "2", Priority = 5, DelayMs = 100 });
-        Assert.EndsWith(isValid ? "\n  Ok" : "\n  LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([token])), StringComparison.Ordinal);
+        Change(
+            token.Job,
+            fields,
+            new PlainJob
+            {
+                Payload = "2",
+                Priority = 5,
+                DelayMs = 100,
+            }
+        );
+        Assert.EndsWith(
+            isValid ? "\n  Ok" : "\n  LeaseLost",
+            _shard.Run(CommandType.Ack, Bodies.Ack([token])),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -25,28 +25,41 @@ public sealed class DeadLetterTests : IDisposable
     [InlineData(CommandType.Tick, false, JobReason.Attempts, "lease expired")]
     public void ADeadJobBecomesANewJobInTheDeadLetterQueue(CommandType end, bool dead, JobReason reason, string error)
     {
-        JobId id = Enqueue(new PlainJob
-        {
-            Payload = """{"to":"bob"}""",
-            Type = "mail",
-            Tags = ["red"],
-            Headers = ["trace", "1"],
-            Priority = 3,
-            MaxAttempts = dead ? 5 : 1,
-            Key = "k",
-        });
+        JobId id = Enqueue(
+            new PlainJob
+            {
+                Payload = """{"to":"bob"}""",
+                Type = "mail",
+                Tags = ["red"],
+                Headers = ["trace", "1"],
+                Priority = 3,
+                MaxAttempts = dead ? 5 : 1,
+                Key = "k",
+            }
+        );
         LeaseToken lease = _shard.Lease("q", leaseMs: 100)[0];
-        if (end == CommandType.Nack) Assert.EndsWith("Ok", _shard.Run(end, Bodies.Nack([lease], error, dead: dead)), StringComparison.Ordinal);
-        else _shard.Advance(100);
+        if (end == CommandType.Nack)
+            Assert.EndsWith("Ok", _shard.Run(end, Bodies.Nack([lease], error, dead: dead)), StringComparison.Ordinal);
+        else
+            _shard.Advance(100);
 
         JobShot letter = DeadLetterJob();
-        Assert.Equal(("""{"to":"bob"}""", "{headers:{trace:1 } tags:[red] type:mail }", 3), (letter.Payload, letter.Content, letter.Priority));
-        Assert.Equal((JobState.Ready, reason, error, 0L, dead ? 5L : 1L), (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts));
+        Assert.Equal(
+            ("""{"to":"bob"}""", "{headers:{trace:1 } tags:[red] type:mail }", 3),
+            (letter.Payload, letter.Content, letter.Priority)
+        );
+        Assert.Equal(
+            (JobState.Ready, reason, error, 0L, dead ? 5L : 1L),
+            (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts)
+        );
         Assert.Equal(($"{id.Sequence} in q", "k", null), (letter.Origin, letter.UniqueKey, letter.StartedAt));
         JobShot old = _shard.Replica.Snapshot(id)!;
         Assert.Equal((JobState.Cancelled, reason, $"{letter.Sequence} in dead"), (old.State, old.Reason, old.MovedTo));
         Assert.EndsWith("totals 1/0/1 settings {deadLetterQueue:dead }", _shard.Replica.Queue("q"), StringComparison.Ordinal);
-        Assert.True(_shard.Replica.Output.QueueWakes.Exists(name => name.AsSpan().SequenceEqual("dead"u8)), "waiters on the dead letter queue must be woken");
+        Assert.True(
+            _shard.Replica.Output.QueueWakes.Exists(name => name.AsSpan().SequenceEqual("dead"u8)),
+            "waiters on the dead letter queue must be woken"
+        );
     }
 
     [Fact]
@@ -77,9 +90,20 @@ public sealed class DeadLetterTests : IDisposable
     [Fact]
     public void TheOriginalIsRetainedLikeADeadJobAndCannotBeRetried()
     {
-        JobId id = Enqueue(new PlainJob { MaxAttempts = 1, KeepMs = 10, KeepDeadMs = 1_000 });
+        JobId id = Enqueue(
+            new PlainJob
+            {
+                MaxAttempts = 1,
+                KeepMs = 10,
+                KeepDeadMs = 1_000,
+            }
+        );
         FailNextJob();
-        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "WrongState",
+            _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true),
+            StringComparison.Ordinal
+        );
         _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = "q" }));
         Assert.Equal(JobState.Cancelled, _shard.Replica.Snapshot(id)!.State);
         _shard.Advance(999);
@@ -98,7 +122,10 @@ public sealed class DeadLetterTests : IDisposable
         {
             LeaseToken lease = Assert.Single(_shard.Lease("dead"));
             _shard.Run(CommandType.Nack, Bodies.Nack([lease], "again", dead: true));
-            Assert.Equal((JobState.Dead, JobReason.Nacked, "again"), (DeadLetterJob().State, DeadLetterJob().Reason, DeadLetterJob().Error));
+            Assert.Equal(
+                (JobState.Dead, JobReason.Nacked, "again"),
+                (DeadLetterJob().State, DeadLetterJob().Reason, DeadLetterJob().Error)
+            );
             _shard.Run(CommandType.Redrive, Bodies.Operation("dead"));
             Assert.Equal((JobState.Ready, JobReason.None), (DeadLetterJob().State, DeadLetterJob().Reason));
         }
@@ -116,13 +143,24 @@ public sealed class DeadLetterTests : IDisposable
     {
         if (cause == "full")
         {
-            _shard.Run(CommandType.PutQueue, Bodies.PutQueue("dead", false, new SettingsPatch { Limits = [("maxJobs", 1L)] }.Write));
+            _shard.Run(
+                CommandType.PutQueue,
+                Bodies.PutQueue("dead", false, new SettingsPatch { Limits = [("maxJobs", 1L)] }.Write)
+            );
             _shard.Enqueue("dead", new PlainJob());
         }
 
         JobId id = Enqueue(new PlainJob { MaxAttempts = 1 });
-        Set(new ReplicatedSettings { Shards = 1, MaxQueues = cause == "too many queues" ? 1 : 10, StateHighWaterPages = cause == "no room" ? 1 : 0 });
-        if (cause == "itself") Put("q", "q");
+        Set(
+            new ReplicatedSettings
+            {
+                Shards = 1,
+                MaxQueues = cause == "too many queues" ? 1 : 10,
+                StateHighWaterPages = cause == "no room" ? 1 : 0,
+            }
+        );
+        if (cause == "itself")
+            Put("q", "q");
         FailNextJob();
         Assert.Equal((JobState.Dead, null), (_shard.Replica.Snapshot(id)!.State, _shard.Replica.Snapshot(id)!.MovedTo));
         Assert.StartsWith("Ok", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
@@ -136,9 +174,19 @@ public sealed class DeadLetterTests : IDisposable
     public void DeadLetteringDuringAnEnqueueDoesNotAffectTheNewJob()
     {
         foreach (string queue in new[] { "q", "dead" })
-            _shard.Run(CommandType.PutQueue, Bodies.PutQueue(queue, false, new SettingsPatch { OtherDefaults = [("tags", new[] { queue })] }.Write));
+            _shard.Run(
+                CommandType.PutQueue,
+                Bodies.PutQueue(queue, false, new SettingsPatch { OtherDefaults = [("tags", new[] { queue })] }.Write)
+            );
         _shard.Enqueue("others", [.. Enumerable.Repeat(new PlainJob { ExpireAfterMs = 5 }, JobLimits.TimersPerEntry)]);
-        Enqueue(new PlainJob { Key = "k", Type = "old", ExpireAfterMs = 5 });
+        Enqueue(
+            new PlainJob
+            {
+                Key = "k",
+                Type = "old",
+                ExpireAfterMs = 5,
+            }
+        );
         _shard.Now += 5;
         JobId id = Enqueue(new PlainJob { Key = "k", Type = "new" });
         Assert.Equal("{tags:[q] type:new }", _shard.Replica.Snapshot(id)!.Content);
@@ -157,13 +205,24 @@ public sealed class DeadLetterTests : IDisposable
         string far = QueueName.ShardOf("far-0"u8, Shards).Value == 1 ? "far-0" : "far-1";
         Set(new ReplicatedSettings { Shards = Shards });
         Put("q", far);
-        JobId id = Enqueue(new PlainJob { Payload = "5", MaxAttempts = 1, KeepDeadMs = 10 });
+        JobId id = Enqueue(
+            new PlainJob
+            {
+                Payload = "5",
+                MaxAttempts = 1,
+                KeepDeadMs = 10,
+            }
+        );
         LeaseToken lease = _shard.Lease("q", leaseMs: 100)[0];
         _shard.Advance(100);
         _shard.Advance(60_000);
         Assert.Equal(JobState.Dead, _shard.Replica.Snapshot(id)!.State);
         Assert.EndsWith("LeaseLost", _shard.Run(CommandType.Ack, Bodies.Ack([lease])), StringComparison.Ordinal);
-        Assert.StartsWith("WrongState", _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "WrongState",
+            _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id), single: true),
+            StringComparison.Ordinal
+        );
         _shard.Replica.Reopen();
         Assert.True(_shard.Store.HasMessages);
         ShardMessage move = Assert.Single(_shard.Store.Messages());
@@ -175,7 +234,10 @@ public sealed class DeadLetterTests : IDisposable
         JobId letter = Assert.Single(other.Ids);
         Assert.Contains("Payload = 5", other.Text(letter), StringComparison.Ordinal);
         Assert.Contains("Error = lease expired", other.Text(letter), StringComparison.Ordinal);
-        Assert.Equal(taken.Replace("Ok at 2", "Ok replayed at 2", StringComparison.Ordinal), other.Run(CommandType.DeadLetter, move.Body));
+        Assert.Equal(
+            taken.Replace("Ok at 2", "Ok replayed at 2", StringComparison.Ordinal),
+            other.Run(CommandType.DeadLetter, move.Body)
+        );
         Assert.Contains("totals 1/0/0", other.Replica.Queue(far), StringComparison.Ordinal);
 
         _shard.Run(CommandType.Delivered, Bodies.Delivered(move.From, isAccepted ? letter : null));
@@ -211,7 +273,10 @@ public sealed class DeadLetterTests : IDisposable
     [Fact]
     public void AJobMovedBackGetsTheMaxAttemptsOfItsQueue()
     {
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", false, new SettingsPatch { Defaults = [("maxAttempts", 1)] }.Write));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue("q", false, new SettingsPatch { Defaults = [("maxAttempts", 1)] }.Write)
+        );
         Enqueue(new PlainJob());
         FailNextJob();
         Assert.Equal(25, DeadLetterJob().MaxAttempts);
@@ -223,7 +288,10 @@ public sealed class DeadLetterTests : IDisposable
     [Fact]
     public void TheProducersMaxAttemptsOutranksTheDefaultOfTheDeadLetterQueue()
     {
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("dead", false, new SettingsPatch { Defaults = [("maxAttempts", 9)] }.Write));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue("dead", false, new SettingsPatch { Defaults = [("maxAttempts", 9)] }.Write)
+        );
         Enqueue(new PlainJob { MaxAttempts = 1 });
         FailNextJob();
         Assert.Equal(1, DeadLetterJob().MaxAttempts);
@@ -234,8 +302,11 @@ public sealed class DeadLetterTests : IDisposable
 
     private void Set(ReplicatedSettings settings) => _shard.Run(CommandType.Settings, Bodies.Settings(settings));
 
-    private void Put(string queue, string deadLetterQueue) => _shard.Run(
-        CommandType.PutQueue, Bodies.PutQueue(queue, false, new SettingsPatch { Limits = [("deadLetterQueue", deadLetterQueue)] }.Write));
+    private void Put(string queue, string deadLetterQueue) =>
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue(queue, false, new SettingsPatch { Limits = [("deadLetterQueue", deadLetterQueue)] }.Write)
+        );
 
     private JobId Enqueue(PlainJob job) => _shard.Enqueue("q", job)[0];
 
@@ -248,7 +319,8 @@ public sealed class DeadLetterTests : IDisposable
         {
             for (ulong sequence = 1; sequence < 10; sequence++)
             {
-                if (_shard.Replica.Snapshot(new JobId(sequence, default, slot)) is { Queue: "dead" } letter) return letter;
+                if (_shard.Replica.Snapshot(new JobId(sequence, default, slot)) is { Queue: "dead" } letter)
+                    return letter;
             }
         }
 

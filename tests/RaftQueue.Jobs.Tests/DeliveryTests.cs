@@ -15,7 +15,8 @@ public sealed class DeliveryTests
             new PlainJob { DelayMs = 20 },
             new PlainJob { DelayMs = 10 },
             new PlainJob { Priority = 1, DelayMs = 30 },
-            new PlainJob { DelayMs = 10 });
+            new PlainJob { DelayMs = 10 }
+        );
         shard.Advance(50);
         Assert.Equal([ids[2], ids[1], ids[3], ids[0]], shard.Lease("q", 10).Select(token => token.Job));
     }
@@ -64,7 +65,8 @@ public sealed class DeliveryTests
     public void EveryCommandSeesALeaseAsExpiredDespiteATimerBacklog()
     {
         using var shard = new Shard();
-        for (int i = 0; i < 3; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { MaxAttempts = 1 })]);
+        for (int i = 0; i < 3; i++)
+            shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { MaxAttempts = 1 })]);
         List<LeaseToken> tokens = shard.Lease("q", 3000, leaseMs: 100);
         Assert.Equal(3000, tokens.Count);
         shard.Now += 100;
@@ -82,7 +84,8 @@ public sealed class DeliveryTests
     public void DueJobsInATimerBacklogAreNotOvertakenByNewJobs()
     {
         using var shard = new Shard();
-        for (int i = 0; i < 2; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
+        for (int i = 0; i < 2; i++)
+            shard.Enqueue("q", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
         JobId last = shard.Enqueue("q", new PlainJob { DelayMs = 60 })[0];
         shard.Now += 100;
         JobId newcomer = shard.Enqueue("q", new PlainJob())[0];
@@ -97,12 +100,17 @@ public sealed class DeliveryTests
     public void AnExpiredJobIsNotPulledAheadWhenItsTimerIsLate()
     {
         using var shard = new Shard();
-        for (int i = 0; i < 4; i++) shard.Enqueue("q", [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]);
+        for (int i = 0; i < 4; i++)
+            shard.Enqueue(
+                "q",
+                [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]
+            );
         // Timers make 1,000 jobs ready and the request another 1,000, which is the most it may process.
         shard.Now = 1_000_700;
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 5_000));
         Assert.Equal("q [1600,2000,0,0,0,0,0] oldest 1000500 totals 3600/0/0", shard.Replica.Queue("q"));
-        while (shard.Store.HasDueWork) shard.Advance(0);
+        while (shard.Store.HasDueWork)
+            shard.Advance(0);
         Assert.Equal("q [0,0,0,0,3600,0,0] oldest  totals 3600/0/0", shard.Replica.Queue("q"));
     }
 
@@ -111,7 +119,11 @@ public sealed class DeliveryTests
     {
         using var shard = new Shard();
         JobId low = shard.Enqueue("low", new PlainJob())[0];
-        List<JobId> high = shard.Enqueue("high", new PlainJob { Payload = "\"1234567890\"" }, new PlainJob { Payload = "\"1234567890\"" });
+        List<JobId> high = shard.Enqueue(
+            "high",
+            new PlainJob { Payload = "\"1234567890\"" },
+            new PlainJob { Payload = "\"1234567890\"" }
+        );
         shard.Run(CommandType.Lease, Bodies.Lease(["high", "nope", "low"], 10, 1000));
         Assert.Equal([.. high, low], shard.Tokens.Select(token => token.Job));
         shard.Run(CommandType.Release, Bodies.Release(shard.Tokens.ToArray()));
@@ -135,7 +147,8 @@ public sealed class DeliveryTests
     {
         using var shard = new Shard();
         JobId id = Assert.Single(shard.Enqueue("q", new PlainJob { MaxAttempts = 100 }));
-        for (int i = 0; i < 12; i++) shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease("q"), $"e{i}", delayMs: 0));
+        for (int i = 0; i < 12; i++)
+            shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease("q"), $"e{i}", delayMs: 0));
         string text = shard.Text(id);
         Assert.Contains("Attempts = 3:w", text, StringComparison.Ordinal);
         Assert.Contains("Failed:e11, Lease", text, StringComparison.Ordinal);
@@ -156,7 +169,11 @@ public sealed class DeliveryTests
         Assert.Contains("State = Scheduled, Reason = None, Priority = 4, Attempt = 0,", text, StringComparison.Ordinal);
         Assert.Contains("Runs = 1,", text, StringComparison.Ordinal);
         Assert.Contains("Content = {tags:[t] }, State = Scheduled,", text, StringComparison.Ordinal);
-        Assert.Contains("1 Scheduled duplicate", shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob { Key = "k" }])), StringComparison.Ordinal);
+        Assert.Contains(
+            "1 Scheduled duplicate",
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob { Key = "k" }])),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -197,7 +214,12 @@ public sealed class DeliveryTests
     [Fact]
     public void BackOffDoesNotOverflow()
     {
-        var widest = new RetryPolicy(BackoffKind.Exponential, JobLimits.MaxDurationMs, JobLimits.MaxDurationMs, RetryPolicy.MaxJitterPpm);
+        var widest = new RetryPolicy(
+            BackoffKind.Exponential,
+            JobLimits.MaxDurationMs,
+            JobLimits.MaxDurationMs,
+            RetryPolicy.MaxJitterPpm
+        );
         Assert.InRange(widest.DelayMs(ulong.MaxValue, uint.MaxValue), 0, JobLimits.MaxDurationMs);
     }
 }

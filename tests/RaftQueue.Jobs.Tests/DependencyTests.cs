@@ -58,10 +58,15 @@ public sealed class DependencyTests : IDisposable
         JobId third = Enqueue("b", new JobOptions(), last)[0];
         Cancel(first);
         JobId late = Enqueue("b", new JobOptions { RunsAfterFailure = runsAfterFailure }, first)[0];
-        (JobState, JobReason) expected = runsAfterFailure ? (JobState.Ready, JobReason.None) : (JobState.Cancelled, JobReason.Dependency);
+        (JobState, JobReason) expected = runsAfterFailure
+            ? (JobState.Ready, JobReason.None)
+            : (JobState.Cancelled, JobReason.Dependency);
         Assert.Equal(expected, StateOf(last));
         Assert.Equal(expected, StateOf(late));
-        Assert.Equal(runsAfterFailure ? (JobState.Blocked, JobReason.Dependency) : (JobState.Cancelled, JobReason.Dependency), StateOf(third));
+        Assert.Equal(
+            runsAfterFailure ? (JobState.Blocked, JobReason.Dependency) : (JobState.Cancelled, JobReason.Dependency),
+            StateOf(third)
+        );
     }
 
     /// <summary>A failed flow is repaired by retrying its dead jobs.</summary>
@@ -124,7 +129,11 @@ public sealed class DependencyTests : IDisposable
     public void AnUnknownDependencyRejectsTheWholeBatch()
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        Assert.Contains("JobNotFound", Run("b", (new JobOptions(), [Of(first)]), (new JobOptions(), [Of(first with { Sequence = 77 })])), StringComparison.Ordinal);
+        Assert.Contains(
+            "JobNotFound",
+            Run("b", (new JobOptions(), [Of(first)]), (new JobOptions(), [Of(first with { Sequence = 77 })])),
+            StringComparison.Ordinal
+        );
         Assert.Equal(0, Count("b", JobState.Blocked));
     }
 
@@ -145,7 +154,15 @@ public sealed class DependencyTests : IDisposable
     {
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
         JobId last = Enqueue("b", new JobOptions { Key = "k" }, first)[0];
-        _shard.Enqueue("b", new PlainJob { Key = "k", OnConflict = ConflictChoice.Replace, Payload = "2" });
+        _shard.Enqueue(
+            "b",
+            new PlainJob
+            {
+                Key = "k",
+                OnConflict = ConflictChoice.Replace,
+                Payload = "2",
+            }
+        );
         _shard.Run(CommandType.Change, Bodies.Change(last, ChangedFields.Schedule, new PlainJob { DelayMs = 10 }));
         Assert.Equal((JobState.Blocked, JobReason.Dependency), StateOf(last));
         Ack(_shard.Lease("a")[0], "1");
@@ -160,16 +177,24 @@ public sealed class DependencyTests : IDisposable
     {
         const int Many = 5_000;
         JobId first = _shard.Enqueue("a", new PlainJob())[0];
-        for (int i = 0; i < Many / 1000; i++) Run("b", [.. Enumerable.Repeat((new JobOptions(), new[] { Of(first) }), 1000)]);
+        for (int i = 0; i < Many / 1000; i++)
+            Run("b", [.. Enumerable.Repeat((new JobOptions(), new[] { Of(first) }), 1000)]);
         Ack(_shard.Lease("a")[0], "1");
         Assert.InRange(Count("b", JobState.Ready), 1, JobLimits.TimersPerEntry);
         Assert.Single(_shard.Lease("b"));
-        for (int i = 0; i < (Many / JobLimits.TimersPerEntry) + 1; i++) _shard.Advance(0);
+        for (int i = 0; i < (Many / JobLimits.TimersPerEntry) + 1; i++)
+            _shard.Advance(0);
         Assert.Equal(Many - 1, Count("b", JobState.Ready));
         Assert.False(_shard.Store.HasDueWork && _shard.Store.NextDueMs < _shard.Now);
     }
 
-    private static Dependency Of(JobId id) => new() { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
+    private static Dependency Of(JobId id) =>
+        new()
+        {
+            Sequence = id.Sequence,
+            Slot = id.Slot,
+            Shard = id.Shard.Value,
+        };
 
     private static Dependency Earlier(int index) => new() { EarlierJob = index };
 
@@ -180,19 +205,37 @@ public sealed class DependencyTests : IDisposable
     }
 
     private string Run(string queue, params (JobOptions Job, Dependency[] DependsOn)[] jobs) =>
-        _shard.Run(CommandType.Enqueue, Command.Encode((in MessagePackWriter writer) =>
-        {
-            EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, jobs.Length);
-            foreach ((JobOptions job, Dependency[] dependsOn) in jobs)
-            {
-                byte[] list = dependsOn.Length == 0 ? [] : Command.Encode((in MessagePackWriter writer) =>
+        _shard.Run(
+            CommandType.Enqueue,
+            Command.Encode(
+                (in MessagePackWriter writer) =>
                 {
-                    DependencyList.WriteStart(writer, dependsOn.Length, job.RunsAfterFailure);
-                    foreach (Dependency one in dependsOn) one.Write(writer);
-                });
-                new JobSpec { PayloadKind = PayloadKind.Json, Payload = "1"u8, DelayMs = job.DelayMs, UniqueKey = Encoding.UTF8.GetBytes(job.Key), DependsOn = list }.Write(writer);
-            }
-        }));
+                    EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, jobs.Length);
+                    foreach ((JobOptions job, Dependency[] dependsOn) in jobs)
+                    {
+                        byte[] list =
+                            dependsOn.Length == 0
+                                ? []
+                                : Command.Encode(
+                                    (in MessagePackWriter writer) =>
+                                    {
+                                        DependencyList.WriteStart(writer, dependsOn.Length, job.RunsAfterFailure);
+                                        foreach (Dependency one in dependsOn)
+                                            one.Write(writer);
+                                    }
+                                );
+                        new JobSpec
+                        {
+                            PayloadKind = PayloadKind.Json,
+                            Payload = "1"u8,
+                            DelayMs = job.DelayMs,
+                            UniqueKey = Encoding.UTF8.GetBytes(job.Key),
+                            DependsOn = list,
+                        }.Write(writer);
+                    }
+                }
+            )
+        );
 
     private void Ack(LeaseToken token, string result) => _shard.Run(CommandType.Ack, Bodies.Ack([token], result));
 
@@ -201,7 +244,8 @@ public sealed class DependencyTests : IDisposable
     private long Count(string queue, JobState state)
     {
         using var buffer = new PooledBuffer();
-        if (!_shard.Store.TryWriteQueue(Encoding.UTF8.GetBytes(queue), new MessagePackWriter(buffer))) return 0;
+        if (!_shard.Store.TryWriteQueue(Encoding.UTF8.GetBytes(queue), new MessagePackWriter(buffer)))
+            return 0;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(QueueView.TryRead(ref reader, out QueueView view));
         return view.CountOf(state);
@@ -210,17 +254,17 @@ public sealed class DependencyTests : IDisposable
     private (JobState State, JobReason Reason) StateOf(JobId id) => View(id, (in JobView job) => (job.State, job.Reason));
 
     private List<string> Dependencies(JobId id) => View(id, (in JobView job) =>
-    {
-        var rows = new List<string>();
-        MessagePackReader reader = job.Dependencies;
-        for (int i = 0; i < job.DependencyCount; i++)
         {
-            Assert.True(DependencyRow.TryRead(ref reader, out DependencyRow row));
-            rows.Add($"{row.Id}={(row.IsOpen ? "open" : Encoding.UTF8.GetString(row.Result))}");
-        }
+            var rows = new List<string>();
+            MessagePackReader reader = job.Dependencies;
+            for (int i = 0; i < job.DependencyCount; i++)
+            {
+                Assert.True(DependencyRow.TryRead(ref reader, out DependencyRow row));
+                rows.Add($"{row.Id}={(row.IsOpen ? "open" : Encoding.UTF8.GetString(row.Result))}");
+            }
 
-        return rows;
-    });
+            return rows;
+        });
 
     private delegate T JobSelector<out T>(in JobView job);
 

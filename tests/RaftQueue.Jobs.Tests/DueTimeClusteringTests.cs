@@ -16,7 +16,8 @@ public sealed class DueTimeClusteringTests
     [Fact]
     public void ASmallStateHasOneCluster()
     {
-        for (long delay = 0; delay < 60 * Day; delay += Day) Assert.Equal(0, DueTimeClustering.Of(Now + delay, Now, pages: 63, Defaults));
+        for (long delay = 0; delay < 60 * Day; delay += Day)
+            Assert.Equal(0, DueTimeClustering.Of(Now + delay, Now, pages: 63, Defaults));
     }
 
     [Fact]
@@ -43,7 +44,8 @@ public sealed class DueTimeClusteringTests
             int cluster = DueTimeClustering.Of(time, Now, pages, Defaults);
             Assert.InRange(cluster, 1, Math.Min(clusters, BlobStore.MaxDistrict));
             found[cluster] = found.GetValueOrDefault(cluster) + 1;
-            if (cluster != last) changes++;
+            if (cluster != last)
+                changes++;
             last = cluster;
         }
 

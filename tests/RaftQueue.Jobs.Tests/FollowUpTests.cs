@@ -17,7 +17,8 @@ public sealed class FollowUpTests : IDisposable
 
     private readonly Shard _shard = new();
 
-    public FollowUpTests() => _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = Shards, MaxQueues = 3 }));
+    public FollowUpTests() =>
+        _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = Shards, MaxQueues = 3 }));
 
     public void Dispose() => _shard.Dispose();
 
@@ -60,11 +61,23 @@ public sealed class FollowUpTests : IDisposable
         _shard.Enqueue(Next, new PlainJob { Key = "k" });
         LeaseToken lease = Lease();
         var taken = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 1", Finish(CommandType.Ack, lease, To(Next), To(Next, taken)), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Refused UniqueConflict 1",
+            Finish(CommandType.Ack, lease, To(Next), To(Next, taken)),
+            StringComparison.Ordinal
+        );
         _shard.Enqueue("third", new PlainJob());
-        Assert.EndsWith("Refused TooManyQueues 0", Finish(CommandType.Ack, lease, To(QueueOf(0, "fourth"))), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Refused TooManyQueues 0",
+            Finish(CommandType.Ack, lease, To(QueueOf(0, "fourth"))),
+            StringComparison.Ordinal
+        );
         var twice = new PlainJob { Key = "new", OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 1", Finish(CommandType.Ack, lease, To(Next, twice), To(Next, twice)), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Refused UniqueConflict 1",
+            Finish(CommandType.Ack, lease, To(Next, twice), To(Next, twice)),
+            StringComparison.Ordinal
+        );
         Assert.Equal(1, Ready());
         Assert.EndsWith("Ok then 4", Finish(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
     }
@@ -81,15 +94,45 @@ public sealed class FollowUpTests : IDisposable
     [Fact]
     public void AKeyThatIsHeldForAWindowIsNotFreed()
     {
-        var job = new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = 60_000, OnConflict = ConflictChoice.Reject };
-        Assert.EndsWith("Refused UniqueConflict 0", Finish(CommandType.Ack, Lease(job), To(First, job)), StringComparison.Ordinal);
+        var job = new PlainJob
+        {
+            Key = "k",
+            Until = UniqueUntil.Window,
+            WindowMs = 60_000,
+            OnConflict = ConflictChoice.Reject,
+        };
+        Assert.EndsWith(
+            "Refused UniqueConflict 0",
+            Finish(CommandType.Ack, Lease(job), To(First, job)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void AFollowUpReplacesAWaitingJobWithTheSameKey()
     {
-        JobId waiting = _shard.Enqueue(Next, new PlainJob { Payload = "1", Key = "k", DelayMs = 1000 })[0];
-        Finish(CommandType.Ack, Lease(), To(Next, new PlainJob { Payload = "2", Key = "k", OnConflict = ConflictChoice.Replace }));
+        JobId waiting = _shard.Enqueue(
+            Next,
+            new PlainJob
+            {
+                Payload = "1",
+                Key = "k",
+                DelayMs = 1000,
+            }
+        )[0];
+        Finish(
+            CommandType.Ack,
+            Lease(),
+            To(
+                Next,
+                new PlainJob
+                {
+                    Payload = "2",
+                    Key = "k",
+                    OnConflict = ConflictChoice.Replace,
+                }
+            )
+        );
         Assert.Equal(("2", JobState.Ready), (_shard.Replica.Snapshot(waiting)!.Payload, _shard.Replica.Snapshot(waiting)!.State));
     }
 
@@ -106,7 +149,11 @@ public sealed class FollowUpTests : IDisposable
     [Fact]
     public void FollowUpsForAnotherShardAreDeliveredOnce()
     {
-        Assert.EndsWith("Ok then -,2,-", Finish(CommandType.Ack, Lease(), To(Far), To(Next), To(Far, new PlainJob { Payload = "5", DelayMs = 500 })), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Ok then -,2,-",
+            Finish(CommandType.Ack, Lease(), To(Far), To(Next), To(Far, new PlainJob { Payload = "5", DelayMs = 500 })),
+            StringComparison.Ordinal
+        );
         long due = _shard.Now + 500;
         _shard.Replica.Reopen();
         Assert.True(_shard.Store.HasMessages);
@@ -115,7 +162,8 @@ public sealed class FollowUpTests : IDisposable
 
         using var other = new Shard { Now = _shard.Now + 300 };
         other.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 0 }));
-        for (int i = 0; i < 2; i++) other.Run(CommandType.FollowUps, message.Body);
+        for (int i = 0; i < 2; i++)
+            other.Run(CommandType.FollowUps, message.Body);
         Assert.Contains("totals 2/0/0", other.Replica.Queue(Far), StringComparison.Ordinal);
         other.Now = due - 1;
         Assert.Single(other.Lease(Far, maxJobs: 5));
@@ -127,7 +175,10 @@ public sealed class FollowUpTests : IDisposable
     }
 
     private static string QueueOf(int shard, string prefix) =>
-        Enumerable.Range(0, 100).Select(i => $"{prefix}-{i}").First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), Shards).Value == shard);
+        Enumerable
+            .Range(0, 100)
+            .Select(i => $"{prefix}-{i}")
+            .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), Shards).Value == shard);
 
     private static ModelFollowUp To(string queue, PlainJob? job = null) => new(queue, job ?? new PlainJob());
 
@@ -137,12 +188,16 @@ public sealed class FollowUpTests : IDisposable
         return _shard.Lease(First)[0];
     }
 
-    private string Finish(CommandType verb, LeaseToken lease, params ModelFollowUp[] followUps) => _shard.Run(verb, verb switch
-    {
-        CommandType.Ack => Bodies.Ack([lease], followUps: followUps),
-        CommandType.Nack => Bodies.Nack([lease], followUps: followUps),
-        _ => Bodies.Reschedule([lease], followUps: followUps),
-    });
+    private string Finish(CommandType verb, LeaseToken lease, params ModelFollowUp[] followUps) =>
+        _shard.Run(
+            verb,
+            verb switch
+            {
+                CommandType.Ack => Bodies.Ack([lease], followUps: followUps),
+                CommandType.Nack => Bodies.Nack([lease], followUps: followUps),
+                _ => Bodies.Reschedule([lease], followUps: followUps),
+            }
+        );
 
     private int Ready() => _shard.Lease(Next, maxJobs: 10).Count;
 }

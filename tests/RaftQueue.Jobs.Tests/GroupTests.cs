@@ -11,7 +11,15 @@ public sealed class GroupTests
     {
         using var shard = new Shard();
         shard.SetLimit("stripe", concurrency: 0);
-        List<JobId> ids = shard.Enqueue("q", Of("g", delayMs: 5) with { Limits = ["stripe"] }, Of("g", delayMs: 6), Of("h", delayMs: 7));
+        List<JobId> ids = shard.Enqueue(
+            "q",
+            Of("g", delayMs: 5) with
+            {
+                Limits = ["stripe"],
+            },
+            Of("g", delayMs: 6),
+            Of("h", delayMs: 7)
+        );
         Assert.Equal([ids[2]], shard.Lease("q", 10, pullAheadMs: 100).Select(token => token.Job));
     }
 
@@ -19,7 +27,15 @@ public sealed class GroupTests
     public void JobsOfAGroupRunOneAtATimeInTheOrderInWhichTheyBecameDue()
     {
         using var shard = new Shard();
-        List<JobId> ids = shard.Enqueue("q", Of("g", delayMs: 20), Of("g", delayMs: 10), Of("g", delayMs: 10) with { Priority = 9 });
+        List<JobId> ids = shard.Enqueue(
+            "q",
+            Of("g", delayMs: 20),
+            Of("g", delayMs: 10),
+            Of("g", delayMs: 10) with
+            {
+                Priority = 9,
+            }
+        );
         shard.Advance(50);
         Assert.Equal("q [0,1,0,0,0,0,2] oldest 1000010 totals 3/0/0", shard.Replica.Queue("q"));
         foreach (JobId id in new[] { ids[1], ids[2], ids[0] })
@@ -151,7 +167,10 @@ public sealed class GroupTests
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", Of("a"), Of("a"), Of("a"), Of("a"), Of("b"), Of("b"));
         Assert.Equal(2, shard.Lease("q", 10).Count);
-        shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, new SettingsPatch { Limits = [("groupConcurrency", 3L)] }.Write));
+        shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue("q", replaceAll: true, new SettingsPatch { Limits = [("groupConcurrency", 3L)] }.Write)
+        );
         Assert.Equal([ids[1], ids[2], ids[5]], shard.Lease("q", 10).Select(token => token.Job).OrderBy(job => job.Sequence));
         Assert.Contains("State = Blocked", shard.Text(ids[3]), StringComparison.Ordinal);
     }
@@ -176,14 +195,21 @@ public sealed class GroupTests
         shard.Enqueue("q", [.. Enumerable.Range(0, 30).Select(i => Of($"g{i % 3}"))]);
         List<LeaseToken> running = shard.Lease("q", 10);
         shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        while (shard.Store.HasDueWork) shard.Advance(0);
+        while (shard.Store.HasDueWork)
+            shard.Advance(0);
         Assert.Equal("q [0,0,3,0,0,0,0] oldest  totals 30/0/0", shard.Replica.Queue("q"));
         shard.Enqueue("q", Of("g0"));
         shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
         shard.Advance(100_000);
-        while (shard.Store.HasDueWork) shard.Advance(0);
+        while (shard.Store.HasDueWork)
+            shard.Advance(0);
         Assert.Equal(0, shard.Store.JobCount);
-        Assert.Equal("Ok at 9\n  LeaseLost"[3..], shard.Run(CommandType.Ack, Bodies.Ack([running[0]]))[3..].Replace($"at {shard.Store.AppliedIndex.Value}", "at 9", StringComparison.Ordinal));
+        Assert.Equal(
+            "Ok at 9\n  LeaseLost"[3..],
+            shard
+                .Run(CommandType.Ack, Bodies.Ack([running[0]]))[3..]
+                .Replace($"at {shard.Store.AppliedIndex.Value}", "at 9", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -191,7 +217,8 @@ public sealed class GroupTests
     {
         using var shard = new Shard();
         List<JobId> ids = [];
-        for (int i = 0; i < 20; i++) ids.AddRange(shard.Enqueue("q", [.. Enumerable.Range(0, 1_000).Select(_ => Of("g"))]));
+        for (int i = 0; i < 20; i++)
+            ids.AddRange(shard.Enqueue("q", [.. Enumerable.Range(0, 1_000).Select(_ => Of("g"))]));
         List<LeaseToken> first = shard.Lease("q", 10);
         long before = shard.Store.ProgressCounter;
         shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(ids[^2]));

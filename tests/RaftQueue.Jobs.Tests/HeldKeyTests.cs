@@ -11,7 +11,12 @@ public sealed class HeldKeyTests : IDisposable
 {
     private const int ResultBytes = 500_000;
 
-    private static readonly PlainJob Job = new() { Key = "k", Until = UniqueUntil.Window, WindowMs = 1_000_000 };
+    private static readonly PlainJob Job = new()
+    {
+        Key = "k",
+        Until = UniqueUntil.Window,
+        WindowMs = 1_000_000,
+    };
 
     private readonly Shard _shard = new();
 

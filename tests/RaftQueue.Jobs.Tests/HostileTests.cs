@@ -20,7 +20,23 @@ public sealed class HostileTests
         (CommandType Type, byte[] Body)[] good =
         [
             (CommandType.Settings, Bodies.Settings(new ReplicatedSettings())),
-            (CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob { Key = "x", Tags = ["a"], Headers = ["b", "c"], Retry = RetryPolicy.Default }], (1, 1))),
+            (
+                CommandType.Enqueue,
+                Bodies.Enqueue(
+                    "q",
+                    false,
+                    [
+                        new PlainJob
+                        {
+                            Key = "x",
+                            Tags = ["a"],
+                            Headers = ["b", "c"],
+                            Retry = RetryPolicy.Default,
+                        },
+                    ],
+                    (1, 1)
+                )
+            ),
             (CommandType.Lease, Bodies.Lease(["q", "r"], 2, 5, "w")),
             (CommandType.Ack, Bodies.Ack(tokens, "1")),
             (CommandType.Nack, Bodies.Nack(tokens, "e", 1)),
@@ -30,20 +46,50 @@ public sealed class HostileTests
             (CommandType.Revoke, Bodies.Release(tokens)),
             (CommandType.Cancel, Bodies.CancelOrRetry(id, 3)),
             (CommandType.Retry, Bodies.CancelOrRetry(id, 3)),
-            (CommandType.Change, Bodies.Change(id, ChangedFields.All, new PlainJob { Priority = 3, DelayMs = 5, Tags = ["a"] }, 3, (2, 1))),
+            (
+                CommandType.Change,
+                Bodies.Change(
+                    id,
+                    ChangedFields.All,
+                    new PlainJob
+                    {
+                        Priority = 3,
+                        DelayMs = 5,
+                        Tags = ["a"],
+                    },
+                    3,
+                    (2, 1)
+                )
+            ),
             (CommandType.DeadLetter, Bodies.DeadLetter("r", new PlainJob { Tags = ["a"] }, (6, 1))),
             (CommandType.Delivered, Bodies.Delivered(id, new JobId(1, new ShardId(1), 1))),
             (CommandType.PauseDelivery, DeliveryPauseTests.Pause(holder: 1, durationMs: 0)),
             (CommandType.Purge, Bodies.Operation("q", (3, 1))),
             (CommandType.Redrive, Bodies.Operation("q")),
-            (CommandType.Bulk, Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = "q", States = [JobState.Dead], Tags = ["t"], CreatedAfter = 5 }, (4, 1))),
+            (
+                CommandType.Bulk,
+                Bodies.Bulk(
+                    BulkAction.Retry,
+                    new ModelFilter
+                    {
+                        Queue = "q",
+                        States = [JobState.Dead],
+                        Tags = ["t"],
+                        CreatedAfter = 5,
+                    },
+                    (4, 1)
+                )
+            ),
             (CommandType.PutSchedule, Bodies.PutSchedule("s", new PlainSchedule { EveryMs = 1000, TimeZone = "UTC" })),
             (CommandType.PauseSchedule, Bodies.Schedule("s")),
             (CommandType.ResumeSchedule, Bodies.Schedule("s")),
             (CommandType.RunSchedule, Bodies.Schedule("s", (5, 1))),
             (CommandType.DeleteSchedule, Bodies.Schedule("s")),
             (CommandType.ScheduleTimes, Bodies.ScheduleTimes("s", 5, 1_000_000, 1_000_100, 1_000_200)),
-            (CommandType.PutQueue, Bodies.PutQueue("q", false, new SettingsPatch { KeepFinished = (true, 5), Defaults = [("priority", 3)] }.Write)),
+            (
+                CommandType.PutQueue,
+                Bodies.PutQueue("q", false, new SettingsPatch { KeepFinished = (true, 5), Defaults = [("priority", 3)] }.Write)
+            ),
         ];
         foreach ((CommandType type, byte[] body) in good)
         {
@@ -57,9 +103,12 @@ public sealed class HostileTests
         {
             (CommandType type, byte[] body) = good[random.NextBelow(good.Length)];
             byte[] changed = [.. body];
-            for (long flips = 1 + random.NextBelow(3); flips > 0; flips--) changed[random.NextBelow(changed.Length)] = (byte)random.NextUInt64();
+            for (long flips = 1 + random.NextBelow(3); flips > 0; flips--)
+                changed[random.NextBelow(changed.Length)] = (byte)random.NextUInt64();
             shard.Now += 1;
-            shard.Replica.Apply(Entries.Build(shard.Store.AppliedIndex.Next.Value, shard.Now, [new Command(type, Incarnation.None, 0, changed)]));
+            shard.Replica.Apply(
+                Entries.Build(shard.Store.AppliedIndex.Next.Value, shard.Now, [new Command(type, Incarnation.None, 0, changed)])
+            );
         }
     }
 
@@ -110,18 +159,56 @@ public sealed class HostileTests
         LeaseToken token = shard.Lease("q")[0];
         JobId[] wrong =
         [
-            id with { Slot = id.Slot + 1 }, id with { Slot = 0 }, id with { Slot = -1 }, id with { Slot = JobId.MaxSlot },
-            id with { Slot = long.MinValue }, id with { Sequence = id.Sequence + 1 }, id with { Sequence = 0 },
+            id with
+            {
+                Slot = id.Slot + 1,
+            },
+            id with
+            {
+                Slot = 0,
+            },
+            id with
+            {
+                Slot = -1,
+            },
+            id with
+            {
+                Slot = JobId.MaxSlot,
+            },
+            id with
+            {
+                Slot = long.MinValue,
+            },
+            id with
+            {
+                Sequence = id.Sequence + 1,
+            },
+            id with
+            {
+                Sequence = 0,
+            },
         ];
         foreach (JobId other in wrong)
         {
             Assert.Equal("none", shard.Text(other));
-            Assert.EndsWith("LeaseLost", shard.Run(CommandType.Ack, Bodies.Ack([token with { Job = other }])), StringComparison.Ordinal);
-            Assert.StartsWith("JobNotFound", shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(other)), StringComparison.Ordinal);
+            Assert.EndsWith(
+                "LeaseLost",
+                shard.Run(CommandType.Ack, Bodies.Ack([token with { Job = other }])),
+                StringComparison.Ordinal
+            );
+            Assert.StartsWith(
+                "JobNotFound",
+                shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(other)),
+                StringComparison.Ordinal
+            );
         }
 
         Assert.Equal("none", shard.Text(id with { Shard = new ShardId(1) }));
-        Assert.EndsWith("LeaseLost", shard.Run(CommandType.Ack, Bodies.Ack([token with { Fence = token.Fence + 1 }])), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "LeaseLost",
+            shard.Run(CommandType.Ack, Bodies.Ack([token with { Fence = token.Fence + 1 }])),
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("Ok", shard.Run(CommandType.Ack, Bodies.Ack([token])), StringComparison.Ordinal);
     }
 
@@ -142,7 +229,16 @@ public sealed class HostileTests
             Assert.False(LeaseToken.TryParse([.. text, (byte)'0'], out LeaseToken longer) && longer == token);
         }
 
-        foreach (string bad in new[] { "", id.ToString().ToUpperInvariant(), id + "0", "w" + id.ToString()[1..], "8" + id.ToString()[1..] })
+        foreach (
+            string bad in new[]
+            {
+                "",
+                id.ToString().ToUpperInvariant(),
+                id + "0",
+                "w" + id.ToString()[1..],
+                "8" + id.ToString()[1..],
+            }
+        )
             Assert.False(JobId.TryParse(System.Text.Encoding.ASCII.GetBytes(bad), out _), bad);
         Assert.False(LeaseToken.TryParse(System.Text.Encoding.ASCII.GetBytes(id + ".01"), out _));
         Assert.False(LeaseToken.TryParse(System.Text.Encoding.ASCII.GetBytes(id + "."), out _));

@@ -13,7 +13,15 @@ public sealed class ImportedDeadJobTests : IDisposable
     [Fact]
     public void AnImportedDeadJobKeepsItsErrorAndRunsWhenRetried()
     {
-        JobId id = _shard.Enqueue("a", new PlainJob { IsDead = true, Error = "no such host", MaxAttempts = 2 })[0];
+        JobId id = _shard.Enqueue(
+            "a",
+            new PlainJob
+            {
+                IsDead = true,
+                Error = "no such host",
+                MaxAttempts = 2,
+            }
+        )[0];
         Assert.Equal((JobState.Dead, "no such host", 0L), StatusOf(id));
         Assert.Empty(_shard.Lease("a"));
         _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(id));
@@ -25,7 +33,12 @@ public sealed class ImportedDeadJobTests : IDisposable
     public void AnImportedDeadJobDoesNotReplaceAWaitingJob()
     {
         JobId waiting = _shard.Enqueue("a", new PlainJob { Key = "k" })[0];
-        var dead = new PlainJob { Key = "k", OnConflict = ConflictChoice.Replace, IsDead = true };
+        var dead = new PlainJob
+        {
+            Key = "k",
+            OnConflict = ConflictChoice.Replace,
+            IsDead = true,
+        };
         Assert.Equal(waiting, _shard.Enqueue("a", dead)[0]);
         Assert.Equal(JobState.Ready, StatusOf(waiting).State);
     }

@@ -17,22 +17,40 @@ public sealed class KeysTests
         var job = new PlainJob { Key = "k", Until = UniqueUntil.Leased };
         shard.Enqueue("q", job);
         shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease("q"), delayMs: 0));
-        Assert.Contains("2 Ready created", shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [job])), StringComparison.Ordinal);
+        Assert.Contains(
+            "2 Ready created",
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [job])),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void AWindowHoldsTheKeyAfterTheHolderIsRemoved()
     {
         using var shard = new Shard();
-        var job = new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = 1000, KeepMs = 10 };
+        var job = new PlainJob
+        {
+            Key = "k",
+            Until = UniqueUntil.Window,
+            WindowMs = 1000,
+            KeepMs = 10,
+        };
         JobId id = shard.Enqueue("q", job)[0];
         shard.Run(CommandType.Ack, Bodies.Ack(shard.Lease("q")));
         shard.Advance(500);
         Assert.Equal("none", shard.Text(id));
-        string again = shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", true, [job with { OnConflict = ConflictChoice.Replace }]), single: true);
+        string again = shard.Run(
+            CommandType.Enqueue,
+            Bodies.Enqueue("q", true, [job with { OnConflict = ConflictChoice.Replace }]),
+            single: true
+        );
         Assert.Contains("1 Succeeded duplicate replaced:False", again, StringComparison.Ordinal);
         shard.Advance(500);
-        Assert.Contains("2 Ready created", shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [job])), StringComparison.Ordinal);
+        Assert.Contains(
+            "2 Ready created",
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [job])),
+            StringComparison.Ordinal
+        );
         Assert.Equal(1, shard.Store.JobCount);
     }
 
@@ -41,8 +59,17 @@ public sealed class KeysTests
     {
         using var shard = new Shard();
         shard.Enqueue("q", new PlainJob { Key = "k" });
-        PlainJob[] batch = [new(), new() { Key = "k", OnConflict = ConflictChoice.Reject }, new() { Key = "n" }, new() { Key = "n", OnConflict = ConflictChoice.Reject }];
-        Assert.Equal("UniqueConflict at 2\n  1 UniqueConflict 1\n  3 UniqueConflict ", shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, batch)));
+        PlainJob[] batch =
+        [
+            new(),
+            new() { Key = "k", OnConflict = ConflictChoice.Reject },
+            new() { Key = "n" },
+            new() { Key = "n", OnConflict = ConflictChoice.Reject },
+        ];
+        Assert.Equal(
+            "UniqueConflict at 2\n  1 UniqueConflict 1\n  3 UniqueConflict ",
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, batch))
+        );
         Assert.Equal("q [0,1,0,0,0,0,0] oldest 1000000 totals 1/0/0", shard.Replica.Queue("q"));
     }
 
@@ -93,12 +120,22 @@ public sealed class KeysTests
         }
 
         byte[] lease = Bodies.Lease(["q"], 4, 60_000, idempotency: (1, 1));
-        Apply(CommandType.Enqueue, Bodies.Enqueue("q", single: false, [.. Enumerable.Range(0, 4).Select(_ => new PlainJob { Payload = new string('x', 1_000_000) })]));
+        Apply(
+            CommandType.Enqueue,
+            Bodies.Enqueue(
+                "q",
+                single: false,
+                [.. Enumerable.Range(0, 4).Select(_ => new PlainJob { Payload = new string('x', 1_000_000) })]
+            )
+        );
         Apply(CommandType.Lease, lease);
         Apply(CommandType.Lease, lease, times: 400);
         int replayed = replica.Output.Results.Count(result => result.Code == ResultCode.Ok);
         Assert.InRange(replayed, 2, 10);
-        Assert.Equal(400 - replayed, replica.Output.Results.Count(result => result is { Code: ResultCode.DuplicateRequest, Keyed: true }));
+        Assert.Equal(
+            400 - replayed,
+            replica.Output.Results.Count(result => result is { Code: ResultCode.DuplicateRequest, Keyed: true })
+        );
         Assert.InRange(replica.Output.Results.Sum(result => result.Length), 4_000_000 * replayed, 40_000_000);
         Assert.All(replica.Output.Codes, code => Assert.Equal(ResultCode.Ok, code));
         Apply(CommandType.Lease, lease);
@@ -124,7 +161,10 @@ public sealed class KeysTests
     public void TheKeyOfALeaseRequestIsRemovedWithItsLeases()
     {
         using var shard = new Shard();
-        shard.Enqueue("q", [.. Enumerable.Range(0, 3).Select(_ => new PlainJob { Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) })]);
+        shard.Enqueue(
+            "q",
+            [.. Enumerable.Range(0, 3).Select(_ => new PlainJob { Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) })]
+        );
         byte[] lease = Bodies.Lease(["q"], 2, 1000, idempotency: (1, 1));
         shard.Run(CommandType.Lease, lease);
         List<LeaseToken> first = [.. shard.Tokens];
@@ -148,9 +188,18 @@ public sealed class KeysTests
         shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = MaxKeys }));
         for (int round = 1; round <= 100 * MaxKeys; round++)
         {
-            if (round % 500 == 1) shard.Enqueue("q", [.. Enumerable.Range(0, 500).Select(_ => new PlainJob())]);
-            Assert.StartsWith("Ok", shard.Run(CommandType.Lease, Bodies.Lease(["q"], idempotency: (round, 1))), StringComparison.Ordinal);
-            Assert.StartsWith("Ok", shard.Run(CommandType.Ack, Bodies.Ack([shard.Tokens[0]], idempotency: (-round, 1))), StringComparison.Ordinal);
+            if (round % 500 == 1)
+                shard.Enqueue("q", [.. Enumerable.Range(0, 500).Select(_ => new PlainJob())]);
+            Assert.StartsWith(
+                "Ok",
+                shard.Run(CommandType.Lease, Bodies.Lease(["q"], idempotency: (round, 1))),
+                StringComparison.Ordinal
+            );
+            Assert.StartsWith(
+                "Ok",
+                shard.Run(CommandType.Ack, Bodies.Ack([shard.Tokens[0]], idempotency: (-round, 1))),
+                StringComparison.Ordinal
+            );
             Assert.InRange(shard.Store.IdempotencyKeyCount, 0, MaxKeys);
         }
     }
@@ -160,7 +209,8 @@ public sealed class KeysTests
     {
         using var shard = new Shard();
         shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 2 }));
-        string Enqueue(int key) => shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob()], idempotency: (key, 1)));
+        string Enqueue(int key) =>
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob()], idempotency: (key, 1)));
         Enqueue(1);
         shard.Advance(1000);
         Enqueue(2);
@@ -171,7 +221,11 @@ public sealed class KeysTests
         Assert.StartsWith("Ok replayed", Enqueue(2), StringComparison.Ordinal);
         // Key 1 was evicted, and the others are too recent to evict.
         Assert.StartsWith("IdempotencyFull", Enqueue(1), StringComparison.Ordinal);
-        Assert.StartsWith("Ok", shard.Run(CommandType.Purge, Bodies.Operation("q", idempotency: (4, 1))), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Ok",
+            shard.Run(CommandType.Purge, Bodies.Operation("q", idempotency: (4, 1))),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -185,7 +239,8 @@ public sealed class KeysTests
         Assert.Single(shard.Lease("q", 1, leaseMs: 100));
 
         // More timers than one entry may fire are due before those of the lease and the window.
-        for (int i = 0; i < 2; i++) shard.Enqueue("busy", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
+        for (int i = 0; i < 2; i++)
+            shard.Enqueue("busy", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
         shard.Now += 100;
         string again = shard.Run(CommandType.Enqueue, enqueue);
         Assert.True(shard.Store.HasDueWork);
@@ -197,10 +252,19 @@ public sealed class KeysTests
     public void AJobThatWasLeasedOnceDoesNotExpireAfterBeingReplaced()
     {
         using var shard = new Shard();
-        var job = new PlainJob { Key = "k", ExpireAfterMs = 100, OnConflict = ConflictChoice.Replace };
+        var job = new PlainJob
+        {
+            Key = "k",
+            ExpireAfterMs = 100,
+            OnConflict = ConflictChoice.Replace,
+        };
         JobId id = shard.Enqueue("q", job)[0];
         shard.Run(CommandType.Release, Bodies.Release(shard.Lease("q")));
-        Assert.Contains("replaced:True", shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", true, [job]), single: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "replaced:True",
+            shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", true, [job]), single: true),
+            StringComparison.Ordinal
+        );
         shard.Advance(200);
         Assert.Contains("State = Ready", shard.Text(id), StringComparison.Ordinal);
     }
@@ -212,10 +276,19 @@ public sealed class KeysTests
         var lease = new Command(CommandType.Lease, Replica.Local, 7, Bodies.Lease(["q"], idempotency: (1, 1)));
         replica.Apply(Entries.Build(1, 5, [lease]));
         Assert.Equal(new GrantOutcome(Replica.Local, 7, 0, ResultCode.Empty), Assert.Single(replica.Output.Grants));
-        replica.Apply(Entries.Build(2, 5, [new Command(CommandType.Enqueue, Replica.Local, 8, Bodies.Enqueue("q", true, [new PlainJob()])), lease, lease]));
+        replica.Apply(
+            Entries.Build(
+                2,
+                5,
+                [new Command(CommandType.Enqueue, Replica.Local, 8, Bodies.Enqueue("q", true, [new PlainJob()])), lease, lease]
+            )
+        );
         // The third command repeats the idempotency key, so it returns the same lease instead of a new one.
         Assert.Equal([ResultCode.Ok, ResultCode.Ok, ResultCode.Ok], replica.Output.Results.Select(result => result.Code));
-        Assert.Equal([(1, ResultCode.Ok), (1, ResultCode.Ok)], replica.Output.Grants.Select(grant => (grant.Granted, grant.Code)));
+        Assert.Equal(
+            [(1, ResultCode.Ok), (1, ResultCode.Ok)],
+            replica.Output.Grants.Select(grant => (grant.Granted, grant.Code))
+        );
     }
 
     [Fact]
@@ -226,7 +299,20 @@ public sealed class KeysTests
         ResultCode Apply(ulong origin, ulong number)
         {
             replica.Output.Local = new Incarnation(origin);
-            replica.Apply(Entries.Build(++index, 5, [new Command(CommandType.PutQueue, new Incarnation(origin), number, Bodies.PutQueue("q", true, new SettingsPatch().Write))]));
+            replica.Apply(
+                Entries.Build(
+                    ++index,
+                    5,
+                    [
+                        new Command(
+                            CommandType.PutQueue,
+                            new Incarnation(origin),
+                            number,
+                            Bodies.PutQueue("q", true, new SettingsPatch().Write)
+                        ),
+                    ]
+                )
+            );
             return Assert.Single(replica.Output.Results).Code;
         }
 
@@ -240,7 +326,8 @@ public sealed class KeysTests
         Assert.Equal(ResultCode.Ok, Apply(1, 2UL << 40));
         Assert.Equal(ResultCode.DuplicateRequest, Apply(1, (1UL << 40) + 2));
         Assert.Equal(ResultCode.Ok, Apply(1, (2UL << 40) - 1));
-        for (ulong origin = 2; origin <= 65; origin++) Assert.Equal(ResultCode.Ok, Apply(origin, 5));
+        for (ulong origin = 2; origin <= 65; origin++)
+            Assert.Equal(ResultCode.Ok, Apply(origin, 5));
         Assert.Equal(ResultCode.Ok, Apply(1, 2UL << 40));
         Assert.Equal(ResultCode.DuplicateRequest, Apply(65, 5));
 
@@ -264,7 +351,11 @@ public sealed class KeysTests
     public void AKeyIsDerivedFromPointersIntoThePayload(string pointer, string payload, string expected)
     {
         using var derived = new DerivedKey();
-        ReadOnlySpan<byte> key = derived.Derive([Encoding.UTF8.GetBytes(pointer)], PayloadKind.Json, Encoding.UTF8.GetBytes(payload));
+        ReadOnlySpan<byte> key = derived.Derive(
+            [Encoding.UTF8.GetBytes(pointer)],
+            PayloadKind.Json,
+            Encoding.UTF8.GetBytes(payload)
+        );
         Assert.Equal(expected, Encoding.UTF8.GetString(key));
     }
 
@@ -273,7 +364,15 @@ public sealed class KeysTests
     {
         using var derived = new DerivedKey();
         byte[] payload = Encoding.UTF8.GetBytes($"\"{new string('x', 5000)}\"");
-        string key = Encoding.UTF8.GetString(derived.Derive([[]], PayloadKind.Json, payload));
+        string key = Encoding.UTF8.GetString(
+            derived.Derive(
+                [
+                    [],
+                ],
+                PayloadKind.Json,
+                payload
+            )
+        );
         Assert.StartsWith("sha256:", key, StringComparison.Ordinal);
         Assert.Equal(71, key.Length);
     }
@@ -281,40 +380,49 @@ public sealed class KeysTests
     [Fact]
     public void SettingsMergeAsAMergePatch()
     {
-        byte[] target = Command.Encode((in MessagePackWriter writer) =>
-        {
-            writer.WriteMapHeader(2);
-            writer.WriteString("a");
-            writer.WriteInt64(1);
-            writer.WriteString("m");
-            writer.WriteMapHeader(1);
-            writer.WriteString("x");
-            writer.WriteInt64(1);
-        });
-        byte[] patch = Command.Encode((in MessagePackWriter writer) =>
-        {
-            writer.WriteMapHeader(3);
-            writer.WriteString("a");
-            writer.WriteNil();
-            writer.WriteString("m");
-            writer.WriteMapHeader(2);
-            writer.WriteString("x");
-            writer.WriteNil();
-            writer.WriteString("y");
-            writer.WriteInt64(2);
-            writer.WriteString("n");
-            writer.WriteInt64(3);
-        });
-        byte[] expected = Command.Encode((in MessagePackWriter writer) =>
-        {
-            writer.WriteMapHeader(2);
-            writer.WriteString("m");
-            writer.WriteMapHeader(1);
-            writer.WriteString("y");
-            writer.WriteInt64(2);
-            writer.WriteString("n");
-            writer.WriteInt64(3);
-        });
-        Assert.Equal(expected, Command.Encode((in MessagePackWriter writer) => Assert.True(MapMerge.TryMerge(target, patch, writer))));
+        byte[] target = Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                writer.WriteMapHeader(2);
+                writer.WriteString("a");
+                writer.WriteInt64(1);
+                writer.WriteString("m");
+                writer.WriteMapHeader(1);
+                writer.WriteString("x");
+                writer.WriteInt64(1);
+            }
+        );
+        byte[] patch = Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                writer.WriteMapHeader(3);
+                writer.WriteString("a");
+                writer.WriteNil();
+                writer.WriteString("m");
+                writer.WriteMapHeader(2);
+                writer.WriteString("x");
+                writer.WriteNil();
+                writer.WriteString("y");
+                writer.WriteInt64(2);
+                writer.WriteString("n");
+                writer.WriteInt64(3);
+            }
+        );
+        byte[] expected = Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                writer.WriteMapHeader(2);
+                writer.WriteString("m");
+                writer.WriteMapHeader(1);
+                writer.WriteString("y");
+                writer.WriteInt64(2);
+                writer.WriteString("n");
+                writer.WriteInt64(3);
+            }
+        );
+        Assert.Equal(
+            expected,
+            Command.Encode((in MessagePackWriter writer) => Assert.True(MapMerge.TryMerge(target, patch, writer)))
+        );
     }
 }

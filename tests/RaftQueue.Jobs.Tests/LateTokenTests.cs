@@ -69,7 +69,11 @@ public sealed class LateTokenTests : IDisposable
         Assert.Contains("Attempt = 0,", _shard.Text(token.Job), StringComparison.Ordinal);
 
         token = LeaseAndExpire(null);
-        Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Nack, Bodies.Nack([token], "late", delayMs: 7)), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "\n  Ok",
+            _shard.Run(CommandType.Nack, Bodies.Nack([token], "late", delayMs: 7)),
+            StringComparison.Ordinal
+        );
         Assert.Contains("Error = late", _shard.Text(token.Job), StringComparison.Ordinal);
         Assert.EndsWith("totals 1/0/2", _shard.Replica.Queue("q"), StringComparison.Ordinal);
         _shard.Now += 7;
@@ -83,7 +87,11 @@ public sealed class LateTokenTests : IDisposable
         Assert.Contains("State = Dead, Reason = Attempts", _shard.Text(token.Job), StringComparison.Ordinal);
         Assert.EndsWith("\n  LeaseLost", _shard.Run(CommandType.Nack, Bodies.Nack([token])), StringComparison.Ordinal);
         Assert.EndsWith("\n  LeaseLost", _shard.Run(CommandType.Release, Bodies.Release([token])), StringComparison.Ordinal);
-        Assert.Contains("Status = LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend([token], LeaseMs)), StringComparison.Ordinal);
+        Assert.Contains(
+            "Status = LeaseLost",
+            _shard.Run(CommandType.Extend, Bodies.Extend([token], LeaseMs)),
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack([token])), StringComparison.Ordinal);
         Assert.Contains("State = Succeeded, Reason = None", _shard.Text(token.Job), StringComparison.Ordinal);
     }
@@ -126,7 +134,8 @@ public sealed class LateTokenTests : IDisposable
     /// <summary>Enqueues the job if one is given, leases the next job, and lets that lease expire.</summary>
     private LeaseToken LeaseAndExpire(PlainJob? job)
     {
-        if (job is not null) _shard.Enqueue("q", job);
+        if (job is not null)
+            _shard.Enqueue("q", job);
         LeaseToken token = Assert.Single(_shard.Lease("q", leaseMs: LeaseMs));
         _shard.Advance(LeaseMs);
         return token;

@@ -42,14 +42,34 @@ public sealed class LazyOpeningTests
         reopened.Reload(other);
         for (long index = 2; index < 30; index++)
         {
-            byte[] entry = Entries.Build(index, 2_000_000 + index, [
-                new Command(CommandType.Enqueue, Replica.Local, (ulong)index, Bodies.Enqueue($"q{index * 53:0000}", single: false, [new PlainJob()])),
-                new Command(CommandType.Enqueue, Replica.Local, (ulong)index + 1000, Bodies.Enqueue($"new{index % 3}", single: false, [new PlainJob()])),
-                new Command(CommandType.Lease, Replica.Local, (ulong)index + 2000, Bodies.Lease([$"q{index * 31:0000}"], 2, 1000, "w")),
-            ]);
+            byte[] entry = Entries.Build(
+                index,
+                2_000_000 + index,
+                [
+                    new Command(
+                        CommandType.Enqueue,
+                        Replica.Local,
+                        (ulong)index,
+                        Bodies.Enqueue($"q{index * 53:0000}", single: false, [new PlainJob()])
+                    ),
+                    new Command(
+                        CommandType.Enqueue,
+                        Replica.Local,
+                        (ulong)index + 1000,
+                        Bodies.Enqueue($"new{index % 3}", single: false, [new PlainJob()])
+                    ),
+                    new Command(
+                        CommandType.Lease,
+                        Replica.Local,
+                        (ulong)index + 2000,
+                        Bodies.Lease([$"q{index * 31:0000}"], 2, 1000, "w")
+                    ),
+                ]
+            );
             uninterrupted.Apply(entry);
             reopened.Apply(entry);
-            if (index % 9 == 0) reopened.Reload(other);
+            if (index % 9 == 0)
+                reopened.Reload(other);
         }
 
         Model.ModelRun.AssertSamePages(uninterrupted, reopened);
@@ -58,7 +78,10 @@ public sealed class LazyOpeningTests
     private static Replica CreateFilledReplica(CheckpointFile file)
     {
         var replica = new Replica(residentPages: 64, file: file);
-        var commands = new List<Command> { new(CommandType.Settings, Replica.Local, 1, Bodies.Settings(new ReplicatedSettings())) };
+        var commands = new List<Command>
+        {
+            new(CommandType.Settings, Replica.Local, 1, Bodies.Settings(new ReplicatedSettings())),
+        };
         for (int i = 0; i < Queues; i++)
         {
             byte[] body = Bodies.Enqueue($"q{i:0000}", single: false, [new PlainJob { Payload = "1" }]);

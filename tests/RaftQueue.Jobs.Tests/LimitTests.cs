@@ -63,14 +63,17 @@ public sealed class LimitTests : IDisposable
         _shard.Replica.Reopen();
         _shard.Now += end == CommandType.Tick ? 500 : 0;
         LeaseToken[] one = [leases[0]];
-        _shard.Run(end, end switch
-        {
-            CommandType.Ack => Bodies.Ack(one),
-            CommandType.Nack => Bodies.Nack(one, null, null, dead: false),
-            CommandType.Reschedule => Bodies.Reschedule(one, 1_000, null, null, null),
-            CommandType.Tick => Bodies.Empty(),
-            _ => Bodies.Release(one),
-        });
+        _shard.Run(
+            end,
+            end switch
+            {
+                CommandType.Ack => Bodies.Ack(one),
+                CommandType.Nack => Bodies.Nack(one, null, null, dead: false),
+                CommandType.Reschedule => Bodies.Reschedule(one, 1_000, null, null, null),
+                CommandType.Tick => Bodies.Empty(),
+                _ => Bodies.Release(one),
+            }
+        );
         Assert.Contains("q"u8.ToArray(), _shard.Replica.Output.QueueWakes);
         Assert.Equal(end == CommandType.Tick ? 2 : 1, _shard.Lease("q", maxJobs: 10).Count);
     }
@@ -99,7 +102,11 @@ public sealed class LimitTests : IDisposable
         LeaseToken late = _shard.Lease("q", leaseMs: 100)[0];
         _shard.Advance(100);
         LeaseToken other = _shard.Lease("q")[0];
-        Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend([late], 1_000, null)), StringComparison.Ordinal);
+        Assert.Contains(
+            "LeaseLost",
+            _shard.Run(CommandType.Extend, Bodies.Extend([late], 1_000, null)),
+            StringComparison.Ordinal
+        );
         _shard.Run(CommandType.Ack, Bodies.Ack([other]));
         Assert.Contains("Ok", _shard.Run(CommandType.Extend, Bodies.Extend([late], 1_000, null)), StringComparison.Ordinal);
         Assert.Equal(0, _shard.Store.LeasableCount("q"u8));
@@ -133,15 +140,21 @@ public sealed class LimitTests : IDisposable
             int count = _shard.Lease("q", maxJobs: 1_000, leaseMs: 3_600_000).Count;
             largestBurst = Math.Max(largestBurst, count);
             starts.AddRange(Enumerable.Repeat(_shard.Now, count));
-            if (starts.Count % 1_000 < count) _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
+            if (starts.Count % 1_000 < count)
+                _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
             Assert.Equal(0, _shard.Store.LeasableCount("q"u8));
-            if (starts.Count == permits * 3) _shard.Replica.Reopen();
+            if (starts.Count == permits * 3)
+                _shard.Replica.Reopen();
             _shard.Now = _shard.Store.NextDueMs;
             _shard.Run(CommandType.Tick, Bodies.Empty());
             Assert.Contains("q"u8.ToArray(), _shard.Replica.Output.QueueWakes);
         }
 
-        for (int i = permits; i < starts.Count; i++) Assert.True(starts[i] - starts[i - permits] > perMs, $"{permits + 1} jobs started between {starts[i - permits]} and {starts[i]}");
+        for (int i = permits; i < starts.Count; i++)
+            Assert.True(
+                starts[i] - starts[i - permits] > perMs,
+                $"{permits + 1} jobs started between {starts[i - permits]} and {starts[i]}"
+            );
         Assert.InRange(starts.Count, Windows * permits * 9 / 10, (Windows + 1) * permits);
         Assert.Equal(burst ?? Math.Max(1, permits / 10), largestBurst);
     }
@@ -195,18 +208,26 @@ public sealed class LimitTests : IDisposable
         {
             if (random.NextBelow(20) == 0)
             {
-                rate = random.NextBelow(4) == 0 ? null : (1 + (int)random.NextBelow(40), 1 + (int)random.NextBelow(random.NextBelow(2) == 0 ? 100 : 20_000));
-                if (rate is { } set) SetRate(set.Permits, set.PerMs, 40);
-                else Put(new SettingsPatch { Limits = [("rate", null)] });
+                rate =
+                    random.NextBelow(4) == 0
+                        ? null
+                        : (1 + (int)random.NextBelow(40), 1 + (int)random.NextBelow(random.NextBelow(2) == 0 ? 100 : 20_000));
+                if (rate is { } set)
+                    SetRate(set.Permits, set.PerMs, 40);
+                else
+                    Put(new SettingsPatch { Limits = [("rate", null)] });
             }
 
-            if (i % 100 == 0) _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 500)]);
+            if (i % 100 == 0)
+                _shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 500)]);
             List<LeaseToken> leases = _shard.Lease("q", maxJobs: 1 + (int)random.NextBelow(5));
-            if (leases.Count > 0) _shard.Run(CommandType.Ack, Bodies.Ack(leases));
+            if (leases.Count > 0)
+                _shard.Run(CommandType.Ack, Bodies.Ack(leases));
             foreach (LeaseToken _ in leases)
             {
                 starts.Add(_shard.Now);
-                if (rate is { } now && starts.Count > now.Permits) Assert.True(_shard.Now - starts[^(now.Permits + 1)] > now.PerMs, $"{now} at {i}");
+                if (rate is { } now && starts.Count > now.Permits)
+                    Assert.True(_shard.Now - starts[^(now.Permits + 1)] > now.PerMs, $"{now} at {i}");
             }
 
             _shard.Now += random.NextBelow(random.NextBelow(10) == 0 ? 3_000 : 20);
@@ -254,7 +275,15 @@ public sealed class LimitTests : IDisposable
         _shard.Replica.Reopen();
         Assert.True(_shard.Store.WaitsWhenFull("q"u8));
         Assert.False(_shard.Store.WaitsWhenFull("other"u8));
-        Assert.Equal((1, 2, 0, 0), (CapacityAwaitedBy(held, new PlainJob()), CapacityAwaitedBy(new(), new()), CapacityAwaitedBy(held), CapacityAwaitedBy(new(), new(), new())));
+        Assert.Equal(
+            (1, 2, 0, 0),
+            (
+                CapacityAwaitedBy(held, new PlainJob()),
+                CapacityAwaitedBy(new(), new()),
+                CapacityAwaitedBy(held),
+                CapacityAwaitedBy(new(), new(), new())
+            )
+        );
         Assert.Equal(0, _shard.Store.FreeCapacity("q"u8));
 
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("q")));
@@ -270,10 +299,16 @@ public sealed class LimitTests : IDisposable
     [Fact]
     public void AnAttemptTakesNoLongerThanItsTimeout()
     {
-        JobId job = _shard.Enqueue("q", new PlainJob { TimeoutMs = 1_000, Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) })[0];
+        JobId job = _shard.Enqueue("q", new PlainJob { TimeoutMs = 1_000, Retry = new RetryPolicy(BackoffKind.Fixed, 0, 0, 0) })[
+            0
+        ];
         LeaseToken lease = _shard.Lease("q", leaseMs: 600)[0];
         _shard.Advance(500);
-        Assert.Contains("RemainingMs = 500", _shard.Run(CommandType.Extend, Bodies.Extend([lease], 800, null)), StringComparison.Ordinal);
+        Assert.Contains(
+            "RemainingMs = 500",
+            _shard.Run(CommandType.Extend, Bodies.Extend([lease], 800, null)),
+            StringComparison.Ordinal
+        );
         _shard.Advance(499);
         Assert.Contains("State = Leased", _shard.Text(job), StringComparison.Ordinal);
         _shard.Advance(1);
@@ -285,18 +320,40 @@ public sealed class LimitTests : IDisposable
         _shard.Advance(600);
         Assert.Contains("lease expired", _shard.Text(job), StringComparison.Ordinal);
         _shard.Advance(400);
-        Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend([second], 800, null)), StringComparison.Ordinal);
+        Assert.Contains(
+            "LeaseLost",
+            _shard.Run(CommandType.Extend, Bodies.Extend([second], 800, null)),
+            StringComparison.Ordinal
+        );
         Assert.Contains("Ok", _shard.Run(CommandType.Ack, Bodies.Ack([second])), StringComparison.Ordinal);
     }
 
     private string Enqueue(params PlainJob[] jobs) => _shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", single: false, jobs));
 
-    private int CapacityAwaitedBy(params PlainJob[] jobs) => _shard.Store.RequiredCapacity(Bodies.Enqueue("q", single: false, jobs));
+    private int CapacityAwaitedBy(params PlainJob[] jobs) =>
+        _shard.Store.RequiredCapacity(Bodies.Enqueue("q", single: false, jobs));
 
-    private void Put(SettingsPatch patch) => _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", patch.ReplaceAll, patch.Write));
+    private void Put(SettingsPatch patch) =>
+        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", patch.ReplaceAll, patch.Write));
 
     private void SetRate(long permits, long perMs, long? burst) =>
-        Put(new SettingsPatch { Limits = [("rate", new ModelMap { ["permits"] = permits, ["perMs"] = perMs, ["burst"] = burst })] });
+        Put(
+            new SettingsPatch
+            {
+                Limits =
+                [
+                    (
+                        "rate",
+                        new ModelMap
+                        {
+                            ["permits"] = permits,
+                            ["perMs"] = perMs,
+                            ["burst"] = burst,
+                        }
+                    ),
+                ],
+            }
+        );
 
     private string Pause(CommandType type) => _shard.Run(type, Bodies.Operation("q"));
 }

@@ -18,13 +18,19 @@ public sealed class ListingTests
     public void FewJobsAreFoundAmongMany()
     {
         using var shard = new Shard(new Replica(checkReads: false));
-        for (int i = 0; i < Others / 1_000; i++) shard.Enqueue("big", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
+        for (int i = 0; i < Others / 1_000; i++)
+            shard.Enqueue("big", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
         ulong small = shard.Enqueue("small", new PlainJob())[0].Sequence;
         ulong done = shard.Enqueue("big", new PlainJob { Key = "k", Priority = 9 })[0].Sequence;
         shard.Run(CommandType.Ack, Bodies.Ack(shard.Lease("big")));
         ulong dead = shard.Enqueue("big", new PlainJob { Group = "g", Priority = 9 })[0].Sequence;
         shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease("big"), dead: true));
-        ulong[] group = [.. shard.Enqueue("big", new PlainJob { Group = "g", Priority = 9 }, new PlainJob { Group = "g" }).Select(id => id.Sequence)];
+        ulong[] group =
+        [
+            .. shard
+                .Enqueue("big", new PlainJob { Group = "g", Priority = 9 }, new PlainJob { Group = "g" })
+                .Select(id => id.Sequence),
+        ];
         shard.Lease("big", leaseMs: 1_000_000);
         ulong holder = shard.Enqueue("big", new PlainJob { Key = "k" })[0].Sequence;
 
@@ -64,7 +70,8 @@ public sealed class ListingTests
         for (int i = 0; i < 6; i++)
         {
             shard.Enqueue("q", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
-            for (int other = 0; other < 10; other++) shard.Enqueue("others", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
+            for (int other = 0; other < 10; other++)
+                shard.Enqueue("others", [.. Enumerable.Repeat(new PlainJob(), 1_000)]);
         }
 
         shard.Replica.Reload(file);
@@ -77,7 +84,8 @@ public sealed class ListingTests
     {
         using CheckpointFile file = NewFile();
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 1_000, file: file));
-        for (int i = 0; i < 500; i++) shard.Enqueue($"q{i}", new PlainJob());
+        for (int i = 0; i < 500; i++)
+            shard.Enqueue($"q{i}", new PlainJob());
         shard.Replica.Reload(file);
         Assert.Equal(500, Find(shard, new ModelFilter { States = [JobState.Ready] }, out int passes).Length);
         Assert.InRange(passes, 500 / 64, 12);
@@ -111,8 +119,7 @@ public sealed class ListingTests
             Assert.True(JobFilter.TryRead(encoded.WrittenSpan, out JobFilter read));
             from = shard.Store.FindJobs(read, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), from, found);
             passes++;
-        }
-        while (from != 0);
+        } while (from != 0);
         return [.. MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).ToArray().Select(job => job.Sequence).Order()];
     }
 }

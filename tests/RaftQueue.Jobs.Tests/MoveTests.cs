@@ -19,7 +19,13 @@ public sealed class MoveTests : IDisposable
     public void WaitingAndDeadJobsAreMoved()
     {
         (string from, string to) = (QueueOf(0, "from"), QueueOf(0, "to"));
-        List<JobId> jobs = _shard.Enqueue(from, new PlainJob { Key = "k" }, new PlainJob { MaxAttempts = 1 }, new PlainJob { DelayMs = 5000 }, new PlainJob());
+        List<JobId> jobs = _shard.Enqueue(
+            from,
+            new PlainJob { Key = "k" },
+            new PlainJob { MaxAttempts = 1 },
+            new PlainJob { DelayMs = 5000 },
+            new PlainJob()
+        );
         List<LeaseToken> leased = _shard.Lease(from, maxJobs: 9);
         _shard.Run(CommandType.Nack, Bodies.Nack([leased[1]]));
         _shard.Run(CommandType.Release, Bodies.Release([leased[0]]));
@@ -52,16 +58,28 @@ public sealed class MoveTests : IDisposable
 
         using var other = new Shard(new Replica());
         string arrived = other.Run(message.Type, message.Body);
-        Assert.Equal(arrived.Replace("Ok at 1", "Ok replayed at 1", StringComparison.Ordinal), other.Run(message.Type, message.Body));
+        Assert.Equal(
+            arrived.Replace("Ok at 1", "Ok replayed at 1", StringComparison.Ordinal),
+            other.Run(message.Type, message.Body)
+        );
         JobId there = other.Ids[0];
         Assert.Single(other.Lease(to, maxJobs: 9));
 
-        _shard.Run(CommandType.Delivered, Command.Encode((in MessagePackWriter writer) => new DeliveredCommand
-        {
-            Slot = message.From.Slot,
-            Sequence = message.From.Sequence,
-            Result = Command.Encode((in MessagePackWriter result) => new JobReference { Id = there, Queue = System.Text.Encoding.UTF8.GetBytes(to) }.Write(result)),
-        }.Write(writer)));
+        _shard.Run(
+            CommandType.Delivered,
+            Command.Encode(
+                (in MessagePackWriter writer) =>
+                    new DeliveredCommand
+                    {
+                        Slot = message.From.Slot,
+                        Sequence = message.From.Sequence,
+                        Result = Command.Encode(
+                            (in MessagePackWriter result) =>
+                                new JobReference { Id = there, Queue = System.Text.Encoding.UTF8.GetBytes(to) }.Write(result)
+                        ),
+                    }.Write(writer)
+            )
+        );
         Assert.Empty(_shard.Store.Messages());
         Assert.Contains($"in {to}", _shard.Text(job), StringComparison.Ordinal);
     }
@@ -86,7 +104,8 @@ public sealed class MoveTests : IDisposable
     private static string QueueOf(int shard, string name)
     {
         int i = 0;
-        while (QueueName.ShardOf(System.Text.Encoding.UTF8.GetBytes($"{name}{i}"), 2).Value != shard) i++;
+        while (QueueName.ShardOf(System.Text.Encoding.UTF8.GetBytes($"{name}{i}"), 2).Value != shard)
+            i++;
         return $"{name}{i}";
     }
 }

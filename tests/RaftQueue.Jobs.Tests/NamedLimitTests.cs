@@ -76,17 +76,23 @@ public sealed class NamedLimitTests : IDisposable
         Enqueue("b", 1, "one");
         List<LeaseToken> tokens = _shard.Lease("a");
         Assert.Empty(_shard.Lease("b"));
-        if (end == CommandType.Tick) _shard.Advance(1000);
-        else _shard.Run(end, end switch
-        {
-            CommandType.Ack => Bodies.Ack(tokens),
-            CommandType.Nack => Bodies.Nack(tokens),
-            CommandType.Release => Bodies.Release(tokens),
-            _ => Bodies.Reschedule(tokens, delayMs: 0),
-        });
+        if (end == CommandType.Tick)
+            _shard.Advance(1000);
+        else
+            _shard.Run(
+                end,
+                end switch
+                {
+                    CommandType.Ack => Bodies.Ack(tokens),
+                    CommandType.Nack => Bodies.Nack(tokens),
+                    CommandType.Release => Bodies.Release(tokens),
+                    _ => Bodies.Reschedule(tokens, delayMs: 0),
+                }
+            );
         Assert.Single(_shard.Lease("b"));
         Assert.Empty(_shard.Lease("a"));
-        if (end == CommandType.Tick) Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend(tokens, 1000)), StringComparison.Ordinal);
+        if (end == CommandType.Tick)
+            Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend(tokens, 1000)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -164,7 +170,10 @@ public sealed class NamedLimitTests : IDisposable
     [Fact]
     public void AClusterWideLimitHoldsAcrossShards()
     {
-        string name = Enumerable.Range(0, 100).Select(i => $"api{i}").First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
+        string name = Enumerable
+            .Range(0, 100)
+            .Select(i => $"api{i}")
+            .First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
         Shard[] shards = [new Shard(new Replica(shard: 0)), new Shard(new Replica(shard: 1))];
         foreach (Shard shard in shards)
         {
@@ -188,42 +197,55 @@ public sealed class NamedLimitTests : IDisposable
             peak = Math.Max(peak, running.Count);
             Assert.InRange(running.Count, 0, 3);
             Deliver(shards);
-            foreach (Shard shard in shards) shard.Advance(10);
-            if (step % 3 == 0 && running.TryDequeue(out var done)) done.Shard.Run(CommandType.Ack, Bodies.Ack([done.Token]));
+            foreach (Shard shard in shards)
+                shard.Advance(10);
+            if (step % 3 == 0 && running.TryDequeue(out var done))
+                done.Shard.Run(CommandType.Ack, Bodies.Ack([done.Token]));
         }
 
         Assert.Equal([20, 20], started);
         Assert.Equal(3, peak);
-        while (running.TryDequeue(out var done)) done.Shard.Run(CommandType.Ack, Bodies.Ack([done.Token]));
+        while (running.TryDequeue(out var done))
+            done.Shard.Run(CommandType.Ack, Bodies.Ack([done.Token]));
         for (int i = 0; i < 5; i++)
         {
             Deliver(shards);
-            foreach (Shard shard in shards) shard.Advance(1000);
+            foreach (Shard shard in shards)
+                shard.Advance(1000);
         }
 
         Enqueue(shards[1], "q", 3, priority: 0, [name]);
         Assert.Equal(3, shards[1].Lease("q", maxJobs: 9).Count); // Every permit was returned.
-        foreach (Shard shard in shards) shard.Dispose();
+        foreach (Shard shard in shards)
+            shard.Dispose();
     }
 
     /// <summary>Unused permits are returned, a worker arrives late, and the limit changes while a job is running.</summary>
     [Fact]
     public void AClusterWideLimitStarvesNoJob()
     {
-        string name = Enumerable.Range(0, 100).Select(i => $"api{i}").First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
+        string name = Enumerable
+            .Range(0, 100)
+            .Select(i => $"api{i}")
+            .First(one => QueueName.ShardOf(Encoding.UTF8.GetBytes(one), 2).Value == 1);
         Shard[] shards = [new Shard(new Replica(shard: 0)), new Shard(new Replica(shard: 1))];
-        foreach (Shard shard in shards) shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
-        for (int i = 0; i < 6; i++) Enqueue(shards[0], "q", 1, priority: 0, [name, $"customer:{i}"]);
+        foreach (Shard shard in shards)
+            shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
+        for (int i = 0; i < 6; i++)
+            Enqueue(shards[0], "q", 1, priority: 0, [name, $"customer:{i}"]);
         LeaseToken before = shards[0].Lease("q", leaseMs: 1_000_000)[0];
-        foreach (Shard shard in shards) Put(shard, name, new Limit(1, null, IsClusterWide: true));
+        foreach (Shard shard in shards)
+            Put(shard, name, new Limit(1, null, IsClusterWide: true));
         Assert.Empty(shards[0].Lease("q"));
         shards[0].Run(CommandType.Ack, Bodies.Ack([before]));
         int done = 0;
         for (int step = 0; step < 100; step++)
         {
             Deliver(shards);
-            foreach (Shard shard in shards) shard.Advance(step % 10 == 0 ? 4000 : 10);
-            if (step % 10 == 0) continue;
+            foreach (Shard shard in shards)
+                shard.Advance(step % 10 == 0 ? 4000 : 10);
+            if (step % 10 == 0)
+                continue;
             foreach (LeaseToken token in shards[0].Lease("q", maxJobs: 9, leaseMs: 100_000))
             {
                 shards[0].Run(CommandType.Ack, Bodies.Ack([token]));
@@ -232,7 +254,8 @@ public sealed class NamedLimitTests : IDisposable
         }
 
         Assert.Equal(5, done);
-        foreach (Shard shard in shards) shard.Dispose();
+        foreach (Shard shard in shards)
+            shard.Dispose();
     }
 
     private static void Deliver(Shard[] shards)
@@ -242,8 +265,18 @@ public sealed class NamedLimitTests : IDisposable
             foreach (ShardMessage message in from.Store.Messages().ToList())
             {
                 shards[message.To.Value].Run(message.Type, message.Body);
-                from.Run(CommandType.Delivered, Command.Encode((in MessagePackWriter writer) =>
-                    new DeliveredCommand { Slot = message.From.Slot, Sequence = message.From.Sequence, Result = [0xc0] }.Write(writer)));
+                from.Run(
+                    CommandType.Delivered,
+                    Command.Encode(
+                        (in MessagePackWriter writer) =>
+                            new DeliveredCommand
+                            {
+                                Slot = message.From.Slot,
+                                Sequence = message.From.Sequence,
+                                Result = [0xc0],
+                            }.Write(writer)
+                    )
+                );
             }
         }
     }
@@ -252,7 +285,8 @@ public sealed class NamedLimitTests : IDisposable
     [Fact]
     public void ARequestGetsAJobWheneverItsLimitsHaveCapacity()
     {
-        for (int seed = 0; seed < 60; seed++) RunAtRandom(seed);
+        for (int seed = 0; seed < 60; seed++)
+            RunAtRandom(seed);
     }
 
     private static void RunAtRandom(int seed)
@@ -269,12 +303,23 @@ public sealed class NamedLimitTests : IDisposable
             switch (random.Next(10))
             {
                 case 0:
-                    Limit? limit = random.Next(4) == 0 ? null : new Limit(random.Next(3), random.Next(3) == 0 ? new RateLimit(3, 50, 2) : null);
-                    Put(shard, random.Next(2) == 0 ? "x" : random.Next(2) == 0 ? "y:*" : "y:2", limit);
+                    Limit? limit =
+                        random.Next(4) == 0
+                            ? null
+                            : new Limit(random.Next(3), random.Next(3) == 0 ? new RateLimit(3, 50, 2) : null);
+                    Put(
+                        shard,
+                        random.Next(2) == 0 ? "x"
+                            : random.Next(2) == 0 ? "y:*"
+                            : "y:2",
+                        limit
+                    );
                     break;
                 case 1 or 2 or 3:
                     string[] limits = [.. names.Where(_ => random.Next(3) == 0)];
-                    jobs.AddRange(Enqueue(shard, queue, random.Next(1, 4), random.Next(3), limits).Select(id => (id, queue, limits)));
+                    jobs.AddRange(
+                        Enqueue(shard, queue, random.Next(1, 4), random.Next(3), limits).Select(id => (id, queue, limits))
+                    );
                     break;
                 case 4 when jobs.Count > 0:
                     shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(jobs[random.Next(jobs.Count)].Id));
@@ -282,8 +327,10 @@ public sealed class NamedLimitTests : IDisposable
                 case 5 or 6 when leased.Count > 0:
                     LeaseToken token = leased[random.Next(leased.Count)];
                     leased.Remove(token);
-                    if (random.Next(2) == 0) shard.Run(CommandType.Ack, Bodies.Ack([token]));
-                    else shard.Run(CommandType.Release, Bodies.Release([token]));
+                    if (random.Next(2) == 0)
+                        shard.Run(CommandType.Ack, Bodies.Ack([token]));
+                    else
+                        shard.Run(CommandType.Release, Bodies.Release([token]));
                     break;
                 case 7:
                     shard.Advance(random.Next(40));
@@ -293,7 +340,10 @@ public sealed class NamedLimitTests : IDisposable
                     int maxJobs = random.Next(1, 4);
                     List<LeaseToken> tokens = shard.Lease(queue, maxJobs, leaseMs: 100_000);
                     bool hasLeasableJob = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));
-                    Assert.True(tokens.Count == maxJobs || !hasLeasableJob, $"seed {seed}, step {step}: a job whose limits have capacity was not leased");
+                    Assert.True(
+                        tokens.Count == maxJobs || !hasLeasableJob,
+                        $"seed {seed}, step {step}: a job whose limits have capacity was not leased"
+                    );
                     leased.AddRange(tokens);
                     break;
             }
@@ -303,7 +353,8 @@ public sealed class NamedLimitTests : IDisposable
     private static bool IsFree(Shard shard, JobId id)
     {
         using var buffer = new PooledBuffer();
-        if (!shard.Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer))) return false;
+        if (!shard.Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)))
+            return false;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(JobView.TryRead(ref reader, out JobView job));
         return job.State == JobState.Ready && job.Reason != JobReason.Limit;
@@ -311,25 +362,49 @@ public sealed class NamedLimitTests : IDisposable
 
     private void Put(string name, Limit? limit) => Put(_shard, name, limit);
 
-    private static void Put(Shard shard, string name, Limit? limit) => shard.Run(CommandType.PutLimit, Command.Encode((in MessagePackWriter writer) =>
-        PutLimitCommand.Write(writer, default, Encoding.UTF8.GetBytes(name), limit)));
+    private static void Put(Shard shard, string name, Limit? limit) =>
+        shard.Run(
+            CommandType.PutLimit,
+            Command.Encode(
+                (in MessagePackWriter writer) => PutLimitCommand.Write(writer, default, Encoding.UTF8.GetBytes(name), limit)
+            )
+        );
 
     private void Ack(LeaseToken token) => _shard.Run(CommandType.Ack, Bodies.Ack([token]));
 
-    private List<JobId> Enqueue(string queue, int count, params string[] limits) => Enqueue(_shard, queue, count, priority: 0, limits);
+    private List<JobId> Enqueue(string queue, int count, params string[] limits) =>
+        Enqueue(_shard, queue, count, priority: 0, limits);
 
     private static List<JobId> Enqueue(Shard shard, string queue, int count, int priority, string[] limits)
     {
-        shard.Run(CommandType.Enqueue, Command.Encode((in MessagePackWriter writer) =>
-        {
-            byte[] names = limits.Length == 0 ? [] : Command.Encode((in MessagePackWriter writer) =>
-            {
-                writer.WriteArrayHeader(limits.Length);
-                foreach (string name in limits) writer.WriteString(Encoding.UTF8.GetBytes(name));
-            });
-            EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, count);
-            for (int i = 0; i < count; i++) new JobSpec { PayloadKind = PayloadKind.Json, Payload = "1"u8, Priority = priority, Limits = names }.Write(writer);
-        }));
+        shard.Run(
+            CommandType.Enqueue,
+            Command.Encode(
+                (in MessagePackWriter writer) =>
+                {
+                    byte[] names =
+                        limits.Length == 0
+                            ? []
+                            : Command.Encode(
+                                (in MessagePackWriter writer) =>
+                                {
+                                    writer.WriteArrayHeader(limits.Length);
+                                    foreach (string name in limits)
+                                        writer.WriteString(Encoding.UTF8.GetBytes(name));
+                                }
+                            );
+                    EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, count);
+                    for (int i = 0; i < count; i++)
+                        new JobSpec
+                        {
+                            PayloadKind = PayloadKind.Json,
+                            Payload = "1"u8,
+                            Priority = priority,
+                            Limits = names,
+                        }.Write(writer);
+                }
+            )
+        );
         return [.. shard.Ids];
     }
 

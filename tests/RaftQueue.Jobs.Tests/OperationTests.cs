@@ -25,9 +25,15 @@ public sealed class OperationTests : IDisposable
         Assert.InRange(entries, 24, 28); // an entry selects 333 jobs or processes 250
         Assert.Equal("q [1,0,2,0,0,0,0] oldest  totals 4001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Scheduled", _shard.Text(later), StringComparison.Ordinal);
-        Assert.Equal("Ok at " + _shard.Store.AppliedIndex.Next.Value + "\n  Ok\n  Ok", _shard.Run(CommandType.Ack, Bodies.Ack(leased)));
+        Assert.Equal(
+            "Ok at " + _shard.Store.AppliedIndex.Next.Value + "\n  Ok\n  Ok",
+            _shard.Run(CommandType.Ack, Bodies.Ack(leased))
+        );
         Assert.Equal(3, _shard.Store.JobCount);
-        Assert.True(_shard.Replica.Pages.AllocatedPages < pages / 4, $"{_shard.Replica.Pages.AllocatedPages} of {pages} pages are still allocated");
+        Assert.True(
+            _shard.Replica.Pages.AllocatedPages < pages / 4,
+            $"{_shard.Replica.Pages.AllocatedPages} of {pages} pages are still allocated"
+        );
     }
 
     [Fact]
@@ -36,7 +42,8 @@ public sealed class OperationTests : IDisposable
         Fill(1_000);
         OperationId purge = Begin(CommandType.Purge);
         PlainJob[] many = [.. Enumerable.Range(0, 6_000).Select(_ => new PlainJob())];
-        for (int i = 0; i < 10; i++) _shard.Enqueue("q", many);
+        for (int i = 0; i < 10; i++)
+            _shard.Enqueue("q", many);
         Assert.Equal("done 1000/1000/0", _shard.Replica.Operation(purge));
         Assert.Equal(60_000, _shard.Store.LeasableCount("q"u8));
     }
@@ -95,7 +102,10 @@ public sealed class OperationTests : IDisposable
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxOperations = 2 }));
         // A queue that has its own settings is kept when it is empty.
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, new SettingsPatch { KeepFinished = (true, 5) }.Write));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue("q", replaceAll: true, new SettingsPatch { KeepFinished = (true, 5) }.Write)
+        );
         _shard.Enqueue("q", new PlainJob { Payload = "1" });
         OperationId first = Begin(CommandType.Purge);
         Begin(CommandType.Purge);
@@ -140,32 +150,68 @@ public sealed class OperationTests : IDisposable
         OperationId retry = Begin(BulkAction.Retry, new ModelFilter());
         Assert.Equal("done 3/2/1", _shard.Replica.Operation(retry));
         Assert.Equal(
-            ["Dead", "Ready", "Succeeded", "Ready"], ids.Select(id => _shard.Text(id).Split("State = ")[1].Split(',')[0]));
+            ["Dead", "Ready", "Succeeded", "Ready"],
+            ids.Select(id => _shard.Text(id).Split("State = ")[1].Split(',')[0])
+        );
     }
 
     [Fact]
     public void ABulkChangeAffectsOnlyJobsThatMatchEveryFilter()
     {
-        PlainJob matching = new() { Type = "mail", Tags = ["a", "b", "c"], Key = "k" };
+        PlainJob matching = new()
+        {
+            Type = "mail",
+            Tags = ["a", "b", "c"],
+            Key = "k",
+        };
         JobId target = _shard.Enqueue("q", matching)[0];
         _shard.Enqueue("r", matching);
-        _shard.Enqueue("q", matching with { Type = "mails", Key = "l" }, matching with { Tags = ["a", "bc"], Key = "m" }, matching with { Tags = null, Key = "n" });
+        _shard.Enqueue(
+            "q",
+            matching with
+            {
+                Type = "mails",
+                Key = "l",
+            },
+            matching with
+            {
+                Tags = ["a", "bc"],
+                Key = "m",
+            },
+            matching with
+            {
+                Tags = null,
+                Key = "n",
+            }
+        );
         _shard.Enqueue("q", matching with { Key = "o", DelayMs = 5 });
         _shard.Now += 1;
         _shard.Enqueue("q", matching with { Key = "p" });
-        var filter = new ModelFilter { Queue = "q", States = [JobState.Ready, JobState.Dead], Type = "mail", Tags = ["c", "b"], CreatedAfter = 999_999, CreatedBefore = 1_000_001 };
+        var filter = new ModelFilter
+        {
+            Queue = "q",
+            States = [JobState.Ready, JobState.Dead],
+            Type = "mail",
+            Tags = ["c", "b"],
+            CreatedAfter = 999_999,
+            CreatedBefore = 1_000_001,
+        };
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter with { Key = "l" })));
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter with { CreatedAfter = 1_000_000 })));
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(Begin(BulkAction.Delete, filter)));
         Assert.Equal("done 1/1/0", _shard.Replica.Operation(Begin(BulkAction.Cancel, filter)));
         Assert.Contains("State = Cancelled", _shard.Text(target), StringComparison.Ordinal);
-        Assert.Equal("QueueNotFound at 10", _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, filter with { Queue = "s" })));
+        Assert.Equal(
+            "QueueNotFound at 10",
+            _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, filter with { Queue = "s" }))
+        );
     }
 
     [Fact]
     public void AScanInspectsABoundedNumberOfJobsPerEntry()
     {
-        for (int i = 0; i < 4; i++) Fill(10_000);
+        for (int i = 0; i < 4; i++)
+            Fill(10_000);
         OperationId scan = Begin(BulkAction.Cancel, new ModelFilter { CreatedBefore = 1 });
         Assert.InRange(RunToTheEnd(), 9, 11); // Each entry scans 4,000 jobs.
         Assert.Equal("done 0/0/0", _shard.Replica.Operation(scan));
@@ -188,7 +234,10 @@ public sealed class OperationTests : IDisposable
     /// <summary>Enqueues ready jobs with payloads and returns the number of allocated pages.</summary>
     private long Fill(int jobs)
     {
-        _shard.Enqueue("q", [.. Enumerable.Range(0, jobs).Select(i => new PlainJob { Payload = $"\"{new string('x', 200)}{i}\"" })]);
+        _shard.Enqueue(
+            "q",
+            [.. Enumerable.Range(0, jobs).Select(i => new PlainJob { Payload = $"\"{new string('x', 200)}{i}\"" })]
+        );
         return _shard.Replica.Pages.AllocatedPages;
     }
 
@@ -208,7 +257,8 @@ public sealed class OperationTests : IDisposable
     private int RunToTheEnd()
     {
         int entries = 0;
-        for (; _shard.Store.HasDueWork; entries++) _shard.Advance(0);
+        for (; _shard.Store.HasDueWork; entries++)
+            _shard.Advance(0);
         return entries;
     }
 }

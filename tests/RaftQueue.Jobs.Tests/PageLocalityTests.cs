@@ -37,7 +37,8 @@ public sealed class PageLocalityTests : IDisposable
         for (int i = 0; i < Jobs; i += 1_000)
         {
             var jobs = new PlainJob[1_000];
-            for (int k = 0; k < jobs.Length; k++) jobs[k] = new PlainJob { Payload = $"\"{new string('x', 300)}{i + k}\"", DelayMs = Delay() };
+            for (int k = 0; k < jobs.Length; k++)
+                jobs[k] = new PlainJob { Payload = $"\"{new string('x', 300)}{i + k}\"", DelayMs = Delay() };
             _shard.Enqueue("q", jobs);
         }
 
@@ -45,7 +46,8 @@ public sealed class PageLocalityTests : IDisposable
         {
             _shard.Now += 6 * Hour; // About one batch of jobs becomes due in this time.
             List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 6 * Hour);
-            foreach (LeaseToken token in tokens) _shard.Run(CommandType.Reschedule, Bodies.Reschedule([token], delayMs: Delay()));
+            foreach (LeaseToken token in tokens)
+                _shard.Run(CommandType.Reschedule, Bodies.Reschedule([token], delayMs: Delay()));
         }
 
         Assert.InRange(PagesReadByALease(), minPages, maxPages);
@@ -59,7 +61,14 @@ public sealed class PageLocalityTests : IDisposable
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { PagesPerDistrict = 8 }));
         for (int i = 0; i < Jobs; i += 1_000)
-            _shard.Enqueue("q", [.. Enumerable.Range(i, 1_000).Select(k => new PlainJob { Payload = $"\"{new string('x', 300)}{k}\"", DelayMs = Delay() })]);
+            _shard.Enqueue(
+                "q",
+                [
+                    .. Enumerable
+                        .Range(i, 1_000)
+                        .Select(k => new PlainJob { Payload = $"\"{new string('x', 300)}{k}\"", DelayMs = Delay() }),
+                ]
+            );
         long full = _shard.Replica.Pages.AllocatedPages;
         for (int i = 0; i < Jobs / Many; i++)
         {
@@ -68,7 +77,8 @@ public sealed class PageLocalityTests : IDisposable
             _shard.Run(CommandType.Ack, Bodies.Ack(tokens[2..]));
         }
 
-        for (int i = 0; i < Jobs / 1_000; i++) _shard.Advance(2 * Hour); // Each tick removes 1,000 jobs.
+        for (int i = 0; i < Jobs / 1_000; i++)
+            _shard.Advance(2 * Hour); // Each tick removes 1,000 jobs.
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 20, full / 10);
     }
 

@@ -33,7 +33,11 @@ public sealed class PrefetchTests : IDisposable
         {
             var jobs = new PlainJob[1_000];
             for (int k = 0; k < jobs.Length; k++)
-                jobs[k] = new PlainJob { Payload = $"\"{new string('x', 300)}{i + k}\"", DelayMs = Hour + (_random.NextBelow(30 * 24) * Hour) };
+                jobs[k] = new PlainJob
+                {
+                    Payload = $"\"{new string('x', 300)}{i + k}\"",
+                    DelayMs = Hour + (_random.NextBelow(30 * 24) * Hour),
+                };
             _shard.Enqueue("q", jobs);
         }
     }
@@ -51,7 +55,13 @@ public sealed class PrefetchTests : IDisposable
     {
         EvictAllPages();
         byte[] body = Bodies.Lease(["q"], Many, 60_000, "w", 60L * 24 * Hour);
-        _shard.Replica.Apply(Entries.Build(_shard.Store.AppliedIndex.Value + 1, _shard.Now, [new Command(CommandType.Lease, new Incarnation(7), 1, body)]));
+        _shard.Replica.Apply(
+            Entries.Build(
+                _shard.Store.AppliedIndex.Value + 1,
+                _shard.Now,
+                [new Command(CommandType.Lease, new Incarnation(7), 1, body)]
+            )
+        );
         AssertPrefetched(minPages: Many / 2);
         // Plus the pages that locate the records.
         Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500));
@@ -63,7 +73,8 @@ public sealed class PrefetchTests : IDisposable
         EvictAllPages();
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
         AssertPrefetched(minPages: 100);
-        while (_shard.Store.JobCount == Jobs) _shard.Advance(0);
+        while (_shard.Store.JobCount == Jobs)
+            _shard.Advance(0);
         EvictAllPages();
         _shard.Advance(0);
         AssertPrefetched(minPages: 50);
@@ -186,14 +197,23 @@ public sealed class PrefetchTests : IDisposable
             }
 
             bool wasPrefetched = pending.Remove(offset);
-            if (!wasPrefetched) unprefetched++;
-            else prefetched++;
-            if (wasPrefetched) inFlight += pending.Count;
+            if (!wasPrefetched)
+                unprefetched++;
+            else
+                prefetched++;
+            if (wasPrefetched)
+                inFlight += pending.Count;
         }
 
-        Assert.True(prefetched >= minPages, $"only {prefetched} of {prefetched + unprefetched} pages were prefetched before they were read");
+        Assert.True(
+            prefetched >= minPages,
+            $"only {prefetched} of {prefetched + unprefetched} pages were prefetched before they were read"
+        );
         Assert.True(inFlight >= 10 * prefetched, $"only {inFlight / prefetched} other prefetches were in flight on average");
-        Assert.True(unprefetched <= 22 + (prefetched / 5), $"{unprefetched} pages were read without a prefetch, compared with {prefetched} prefetched");
+        Assert.True(
+            unprefetched <= 22 + (prefetched / 5),
+            $"{unprefetched} pages were read without a prefetch, compared with {prefetched} prefetched"
+        );
     }
 
     private long Count(JobState state)

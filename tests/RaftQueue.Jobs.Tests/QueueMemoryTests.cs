@@ -24,11 +24,13 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     public void AQueueStaysWithinItsMemoryEstimateAfterItsJobsBecameDue()
     {
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 5_000, file: _file));
-        for (int i = 0; i < Queues; i++) shard.Enqueue(NameOf(i), _job);
+        for (int i = 0; i < Queues; i++)
+            shard.Enqueue(NameOf(i), _job);
         shard.Enqueue("others", [.. Enumerable.Repeat(_job, 1_000)]);
         shard.Replica.Reload(_file); // From here on, jobs that are due soon are prefetched.
         AdvanceUntilDue(shard);
-        for (int i = 0; i < Queues; i++) shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease(NameOf(i)), delayMs: Hour));
+        for (int i = 0; i < Queues; i++)
+            shard.Run(CommandType.Nack, Bodies.Nack(shard.Lease(NameOf(i)), delayMs: Hour));
         AdvanceUntilDue(shard);
         Assert.True(shard.Replica.Pages.PrefetchDepth > 100, "prefetching must still be active");
 
@@ -41,7 +43,11 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
         int recentEvents = RecentEvents.Capacity * Unsafe.SizeOf<JobEvent>(); // A reopened store starts without recent events.
         Assert.InRange(used - reopened, 0, 100_000 + recentEvents);
-        Assert.InRange(shard.Replica.Pages.ExternalBytes, (Queues + 1) * QueueTable.BytesPerQueue, (Queues + 1) * (QueueTable.BytesPerQueue + 8));
+        Assert.InRange(
+            shard.Replica.Pages.ExternalBytes,
+            (Queues + 1) * QueueTable.BytesPerQueue,
+            (Queues + 1) * (QueueTable.BytesPerQueue + 8)
+        );
     }
 
     /// <summary>Many short JSON pointers use more memory than the length of their text.</summary>
@@ -53,7 +59,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     {
         byte[] map = Map(pointers);
         var settings = new QueueSettings[1_000];
-        for (int i = 0; i < settings.Length; i++) Assert.True(QueueSettings.TryParse(map, out settings[i]));
+        for (int i = 0; i < settings.Length; i++)
+            Assert.True(QueueSettings.TryParse(map, out settings[i]));
         double bytes = new ObjectGraph().Add([.. settings]) / (double)settings.Length;
         output.WriteLine($"{bytes:F0} bytes measured, {settings[0].MemoryBytes} estimated");
         Assert.InRange(bytes, settings[0].MemoryBytes * 0.4, settings[0].MemoryBytes);
@@ -68,7 +75,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         writer.WriteMapHeader(2);
         writer.WriteString("uniqueBy"u8);
         writer.WriteArrayHeader(pointers);
-        for (int i = 0; i < pointers; i++) writer.WriteString("/a"u8);
+        for (int i = 0; i < pointers; i++)
+            writer.WriteString("/a"u8);
         writer.WriteString("defaults"u8);
         writer.WriteMapHeader(1);
         writer.WriteString("type"u8);
@@ -87,7 +95,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     private static void AdvanceUntilDue(Shard shard)
     {
         shard.Advance(Hour);
-        while (shard.Store.HasDueWork) shard.Advance(0);
+        while (shard.Store.HasDueWork)
+            shard.Advance(0);
     }
 
     private static string NameOf(int queue) => queue.ToString("d6", CultureInfo.InvariantCulture);

@@ -17,11 +17,19 @@ public sealed class QueueRemovalTests : IDisposable
         long pages = 0;
         for (int round = 0; round < 5; round++)
         {
-            for (int i = 0; i < 300; i++) Assert.Single(_shard.Enqueue($"{round}-{i}-{new string('x', 100)}", new PlainJob { KeepMs = 0 }));
-            Assert.StartsWith("TooManyQueues", _shard.Run(CommandType.Enqueue, Bodies.Enqueue("more", single: false, [new PlainJob()])), StringComparison.Ordinal);
-            if (round == 3) _shard.Replica.Reopen();
-            for (int i = 0; i < 300; i++) Finish($"{round}-{i}-{new string('x', 100)}");
-            if (round == 0) pages = _shard.Replica.Pages.AllocatedPages;
+            for (int i = 0; i < 300; i++)
+                Assert.Single(_shard.Enqueue($"{round}-{i}-{new string('x', 100)}", new PlainJob { KeepMs = 0 }));
+            Assert.StartsWith(
+                "TooManyQueues",
+                _shard.Run(CommandType.Enqueue, Bodies.Enqueue("more", single: false, [new PlainJob()])),
+                StringComparison.Ordinal
+            );
+            if (round == 3)
+                _shard.Replica.Reopen();
+            for (int i = 0; i < 300; i++)
+                Finish($"{round}-{i}-{new string('x', 100)}");
+            if (round == 0)
+                pages = _shard.Replica.Pages.AllocatedPages;
         }
 
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 1, pages);
@@ -41,7 +49,13 @@ public sealed class QueueRemovalTests : IDisposable
     [Fact]
     public void AQueueIsKeptWhileAUniqueKeyIsHeld()
     {
-        var held = new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = 5_000, KeepMs = 0 };
+        var held = new PlainJob
+        {
+            Key = "k",
+            Until = UniqueUntil.Window,
+            WindowMs = 5_000,
+            KeepMs = 0,
+        };
         JobId id = _shard.Enqueue("q", held)[0];
         Finish("q");
         Assert.Equal("none", _shard.Text(id));
@@ -56,15 +70,18 @@ public sealed class QueueRemovalTests : IDisposable
     public void AQueueIsKeptWhileItHasSettings()
     {
         _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, (in MessagePack.MessagePackWriter writer) =>
-        {
-            writer.WriteMapHeader(1);
-            writer.WriteString("keepFinished"u8);
-            writer.WriteInt64(5);
-        }));
+            {
+                writer.WriteMapHeader(1);
+                writer.WriteString("keepFinished"u8);
+                writer.WriteInt64(5);
+            }));
         _shard.Enqueue("q", new PlainJob { KeepMs = 0 });
         Finish("q");
         Assert.StartsWith("q ", _shard.Replica.Queue("q"), StringComparison.Ordinal);
-        _shard.Run(CommandType.PutQueue, Bodies.PutQueue("q", replaceAll: true, (in MessagePack.MessagePackWriter writer) => writer.WriteMapHeader(0)));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue("q", replaceAll: true, (in MessagePack.MessagePackWriter writer) => writer.WriteMapHeader(0))
+        );
         Assert.Null(_shard.Replica.Queue("q"));
     }
 
@@ -88,8 +105,16 @@ public sealed class QueueRemovalTests : IDisposable
         List<JobId> before = _shard.Enqueue("q", [held, .. Enumerable.Repeat(new PlainJob(), 1_000)]);
         LeaseToken lease = _shard.Lease("q", leaseMs: 5_000)[0];
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { OperationJobsPerEntry = 10 }));
-        Assert.StartsWith("WrongState", _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: false)), StringComparison.Ordinal);
-        Assert.StartsWith("Ok", _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "WrongState",
+            _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: false)),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "Ok",
+            _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true)),
+            StringComparison.Ordinal
+        );
         Assert.Null(_shard.Replica.Queue("q"));
         Assert.All(before, id => Assert.Equal("none", _shard.Text(id)));
 
@@ -98,9 +123,18 @@ public sealed class QueueRemovalTests : IDisposable
         Assert.DoesNotContain(job, before);
         _shard.Replica.Reopen();
         Assert.Equal(job, Assert.Single(_shard.Lease("q", maxJobs: 10, leaseMs: 100_000)).Job);
-        Assert.Contains("LeaseLost", _shard.Run(CommandType.Extend, Bodies.Extend([lease], 1_000, null)), StringComparison.Ordinal);
-        Assert.StartsWith("Ok", _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true)), StringComparison.Ordinal);
-        while (_shard.Store.HasDueWork) _shard.Advance(0);
+        Assert.Contains(
+            "LeaseLost",
+            _shard.Run(CommandType.Extend, Bodies.Extend([lease], 1_000, null)),
+            StringComparison.Ordinal
+        );
+        Assert.StartsWith(
+            "Ok",
+            _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true)),
+            StringComparison.Ordinal
+        );
+        while (_shard.Store.HasDueWork)
+            _shard.Advance(0);
         Assert.Equal(1, _shard.Store.JobCount); // The job whose lease has not expired yet.
         _shard.Advance(10_000_000);
         Assert.Equal(0, _shard.Store.JobCount);

@@ -25,10 +25,18 @@ public sealed class RecentEventsTests : IDisposable
         _shard.Advance(20); // The first job is removed, which produces no event.
         Assert.Equal(
             [
-                "0 -ready", "1 -ready", "0 ready-leased", "0 leased-scheduled", "0 scheduled-ready", "1 ready-leased", "0 ready-leased",
-                "1 leased-succeeded", "0 leased-succeeded",
+                "0 -ready",
+                "1 -ready",
+                "0 ready-leased",
+                "0 leased-scheduled",
+                "0 scheduled-ready",
+                "1 ready-leased",
+                "0 ready-leased",
+                "1 leased-succeeded",
+                "0 leased-succeeded",
             ],
-            Describe(Start));
+            Describe(Start)
+        );
     }
 
     [Fact]
@@ -37,7 +45,10 @@ public sealed class RecentEventsTests : IDisposable
         _shard.Enqueue("a", new PlainJob(), new PlainJob { DelayMs = 1_000 });
         _shard.Run(CommandType.Purge, Bodies.Operation("a"));
         _shard.Enqueue("b", new PlainJob());
-        Assert.Equal(["0 -ready", "1 -scheduled", "2 -ready"], Describe(Start).Where(text => text.Contains(" -", StringComparison.Ordinal)));
+        Assert.Equal(
+            ["0 -ready", "1 -scheduled", "2 -ready"],
+            Describe(Start).Where(text => text.Contains(" -", StringComparison.Ordinal))
+        );
         Assert.Equal(["0 ready-", "1 scheduled-"], Describe(Start).Where(text => text.EndsWith('-')).Order());
     }
 
@@ -56,13 +67,19 @@ public sealed class RecentEventsTests : IDisposable
         _shard.Lease("a", maxJobs: 700);
         JobEvent[] all = Read(Start);
         Assert.Equal(1_400, all.Length);
-        foreach (int at in new[] { 0, 1, 255, 699, 700, 1_398, 1_399 }) Assert.Equal(all[(at + 1)..], Read(all[at].Position));
+        foreach (int at in new[] { 0, 1, 255, 699, 700, 1_398, 1_399 })
+            Assert.Equal(all[(at + 1)..], Read(all[at].Position));
     }
 
     [Fact]
     public void DiscardedEventsAreReportedAsAGap()
     {
-        JobId[] ids = [.. Enumerable.Range(0, 40).SelectMany(_ => _shard.Enqueue("a", [.. Enumerable.Range(0, 1_000).Select(_ => new PlainJob())]))];
+        JobId[] ids =
+        [
+            .. Enumerable
+                .Range(0, 40)
+                .SelectMany(_ => _shard.Enqueue("a", [.. Enumerable.Range(0, 1_000).Select(_ => new PlainJob())])),
+        ];
         var into = new JobEvent[1];
         Assert.Equal(1, _shard.Store.CopyEvents(into, Start, out EventPosition known));
         Assert.True(Start < known && known < into[0].Position);

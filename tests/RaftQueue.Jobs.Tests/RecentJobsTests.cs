@@ -60,6 +60,12 @@ public sealed class RecentJobsTests : IDisposable
     {
         using var buffer = new PooledBuffer();
         _shard.Store.WriteRecentJobs(untilMs, buffer);
-        return [.. MemoryMarshal.Cast<byte, JobCounts>(buffer.WrittenSpan).ToArray().Select(counts => $"{counts.Enqueued}/{counts.Succeeded}/{counts.Failed}")];
+        return
+        [
+            .. MemoryMarshal
+                .Cast<byte, JobCounts>(buffer.WrittenSpan)
+                .ToArray()
+                .Select(counts => $"{counts.Enqueued}/{counts.Succeeded}/{counts.Failed}"),
+        ];
     }
 }

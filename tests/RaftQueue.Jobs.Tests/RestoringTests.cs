@@ -42,7 +42,9 @@ public sealed class RestoringTests
         Assert.True(shard.Replica.Output.CheckpointStarted);
 
         // The worker may still have completed the job.
-        shard.Replica.Apply(Entries.Build(4, shard.Now + 2, [new Command(CommandType.Ack, Replica.Local, 4, Bodies.Ack([token]))]));
+        shard.Replica.Apply(
+            Entries.Build(4, shard.Now + 2, [new Command(CommandType.Ack, Replica.Local, 4, Bodies.Ack([token]))])
+        );
         Assert.Contains("State = Succeeded", shard.Text(leased), StringComparison.Ordinal);
     }
 
@@ -75,16 +77,34 @@ public sealed class RestoringTests
     }
 
     /// <summary>Applies entry 3, which marks the restore.</summary>
-    private static void Restore(Shard shard, long afterMs) => shard.Replica.Apply(
-        Entries.Build(3, shard.Now + afterMs, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]));
+    private static void Restore(Shard shard, long afterMs) =>
+        shard.Replica.Apply(
+            Entries.Build(
+                3,
+                shard.Now + afterMs,
+                [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]
+            )
+        );
 
     private (JobId Created, LeaseToken Token) EnqueueAndLease(Shard shard, long index, long afterMs)
     {
         var ids = new List<JobId>();
         var tokens = new List<LeaseToken>();
-        shard.Replica.Apply(Entries.Build(index - 1, shard.Now + afterMs, [new Command(CommandType.Enqueue, Replica.Local, 8, Bodies.Enqueue("new", single: false, [_job]))]));
+        shard.Replica.Apply(
+            Entries.Build(
+                index - 1,
+                shard.Now + afterMs,
+                [new Command(CommandType.Enqueue, Replica.Local, 8, Bodies.Enqueue("new", single: false, [_job]))]
+            )
+        );
         ResultText.Of(CommandType.Enqueue, single: false, Assert.Single(shard.Replica.Results()), ids, tokens);
-        shard.Replica.Apply(Entries.Build(index, shard.Now + afterMs, [new Command(CommandType.Lease, Replica.Local, 9, Bodies.Lease(["new"], 1, 1_000, "w", 0))]));
+        shard.Replica.Apply(
+            Entries.Build(
+                index,
+                shard.Now + afterMs,
+                [new Command(CommandType.Lease, Replica.Local, 9, Bodies.Lease(["new"], 1, 1_000, "w", 0))]
+            )
+        );
         ResultText.Of(CommandType.Lease, single: false, Assert.Single(shard.Replica.Results()), null, tokens);
         return (Assert.Single(ids), Assert.Single(tokens));
     }

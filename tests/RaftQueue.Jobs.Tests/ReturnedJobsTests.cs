@@ -15,7 +15,8 @@ public sealed class ReturnedJobsTests
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", [.. Enumerable.Range(0, 6).Select(_ => new PlainJob())]);
         List<LeaseToken> tokens = shard.Lease("q", 4);
-        foreach (int job in order) shard.Run(CommandType.Release, Bodies.Release([tokens[job]]));
+        foreach (int job in order)
+            shard.Run(CommandType.Release, Bodies.Release([tokens[job]]));
         ids.AddRange(shard.Enqueue("q", new PlainJob()));
         Assert.Equal(ids, shard.Lease("q", 10).Select(token => token.Job));
     }
@@ -25,7 +26,13 @@ public sealed class ReturnedJobsTests
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue(
-            "q", new PlainJob { DelayMs = 20 }, new PlainJob { DelayMs = 10 }, new PlainJob { Priority = 5 }, new PlainJob { Priority = 9 }, new PlainJob { Priority = 5 });
+            "q",
+            new PlainJob { DelayMs = 20 },
+            new PlainJob { DelayMs = 10 },
+            new PlainJob { Priority = 5 },
+            new PlainJob { Priority = 9 },
+            new PlainJob { Priority = 5 }
+        );
         shard.Advance(30);
         List<LeaseToken> tokens = shard.Lease("q", 10);
         shard.Run(CommandType.Release, Bodies.Release([tokens[4], tokens[1], tokens[3]]));

@@ -6,7 +6,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Tests recurring schedules. <see cref="ProposeTimes"/> plays the role of the leader, which proposes the fire times.</summary>
+/// <summary>
+/// Tests recurring schedules. <see cref="ProposeTimes"/> plays the role of the leader, which proposes the fire times.
+/// </summary>
 public sealed class ScheduleTests : IDisposable
 {
     private const long Minute = 60_000;
@@ -24,7 +26,8 @@ public sealed class ScheduleTests : IDisposable
         ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
         // A duplicate, as if two leaders had sent it.
         ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
-        for (int i = 0; i < 5; i++) Advance(30_000);
+        for (int i = 0; i < 5; i++)
+            Advance(30_000);
         Assert.Equal([(Start + Minute, Start + Minute), (Start + (2 * Minute), Start + (2 * Minute))], _fired);
     }
 
@@ -103,18 +106,34 @@ public sealed class ScheduleTests : IDisposable
     [Fact]
     public void ARejectedFireIsSkippedAndRecordedAsAnError()
     {
-        Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject } });
+        Put(
+            new PlainSchedule
+            {
+                EveryMs = Minute,
+                Job = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject },
+            }
+        );
         _shard.Enqueue("a", new PlainJob { Key = "k" });
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Assert.Empty(_fired);
-        Assert.EndsWith($"error {Start + Minute} UniqueConflict", Assert.Single(_shard.Replica.Schedules()), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"error {Start + Minute} UniqueConflict",
+            Assert.Single(_shard.Replica.Schedules()),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void ARemovedQueueIsRecreatedByTheNextFire()
     {
-        Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { KeepMs = 0 } });
+        Put(
+            new PlainSchedule
+            {
+                EveryMs = Minute,
+                Job = new PlainJob { KeepMs = 0 },
+            }
+        );
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
@@ -129,7 +148,13 @@ public sealed class ScheduleTests : IDisposable
         Put(new PlainSchedule { EveryMs = Minute });
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute / 2);
-        Put(new PlainSchedule { EveryMs = Minute, Job = new PlainJob { Payload = "2" } });
+        Put(
+            new PlainSchedule
+            {
+                EveryMs = Minute,
+                Job = new PlainJob { Payload = "2" },
+            }
+        );
         Advance(Minute / 2);
         Assert.Single(_fired);
         Put(new PlainSchedule { EveryMs = 2 * Minute });
@@ -146,14 +171,21 @@ public sealed class ScheduleTests : IDisposable
         for (int i = 0; i < Customers; i++)
         {
             string name = $"customer-{i * 7_919L % Customers}";
-            string response = shard.Run(CommandType.PutSchedule, Bodies.PutSchedule(name, new PlainSchedule { EveryMs = Minute }));
+            string response = shard.Run(
+                CommandType.PutSchedule,
+                Bodies.PutSchedule(name, new PlainSchedule { EveryMs = Minute })
+            );
             Assert.Contains("True", response, StringComparison.Ordinal); // "True" means that the schedule was created.
         }
 
         shard.Replica.Reopen();
         List<string> names = [];
         using var page = new PooledBuffer();
-        while (shard.Store.WriteSchedules(Encoding.UTF8.GetBytes(names.LastOrDefault("")), 1_000, int.MaxValue, page) is > 0 and var written)
+        while (
+            shard.Store.WriteSchedules(Encoding.UTF8.GetBytes(names.LastOrDefault("")), 1_000, int.MaxValue, page)
+                is > 0
+                    and var written
+        )
         {
             var reader = new MessagePackReader(page.WrittenSpan);
             for (int i = 0; i < written; i++)
@@ -168,7 +200,8 @@ public sealed class ScheduleTests : IDisposable
         Assert.Equal(Enumerable.Range(0, Customers).Select(i => $"customer-{i}").Order(StringComparer.Ordinal), names);
     }
 
-    private static long[] Times(int first, int last, long every = 10 * Minute) => [.. Enumerable.Range(first, last - first + 1).Select(i => Start + (i * every))];
+    private static long[] Times(int first, int last, long every = 10 * Minute) =>
+        [.. Enumerable.Range(first, last - first + 1).Select(i => Start + (i * every))];
 
     private void Put(PlainSchedule schedule)
     {

@@ -16,7 +16,10 @@ internal sealed class MockKafka : IDisposable
         config.Set("test.mock.num.brokers", "3");
         _brokers = new ProducerBuilder<Null, Null>(config).Build();
         _admin = new DependentAdminClientBuilder(_brokers.Handle).Build();
-        Brokers = string.Join(',', _admin.GetMetadata(Run.DefaultTimeout).Brokers.Select(broker => $"{broker.Host}:{broker.Port}"));
+        Brokers = string.Join(
+            ',',
+            _admin.GetMetadata(Run.DefaultTimeout).Brokers.Select(broker => $"{broker.Host}:{broker.Port}")
+        );
     }
 
     public string Brokers { get; }
@@ -28,19 +31,29 @@ internal sealed class MockKafka : IDisposable
     }
 
     /// <summary>Reads a topic from the beginning until <paramref name="isEnough"/> returns true.</summary>
-    public async Task<IReadOnlyList<Message<string, string>>> ReadAsync(string topic, Func<IReadOnlyList<Message<string, string>>, bool> isEnough)
+    public async Task<IReadOnlyList<Message<string, string>>> ReadAsync(
+        string topic,
+        Func<IReadOnlyList<Message<string, string>>, bool> isEnough
+    )
     {
         var config = new ConsumerConfig { BootstrapServers = Brokers, GroupId = "test" };
         using IConsumer<string, string> consumer = new ConsumerBuilder<string, string>(config).Build();
-        consumer.Assign(_admin.GetMetadata(topic, Run.DefaultTimeout).Topics[0].Partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
+        consumer.Assign(
+            _admin
+                .GetMetadata(topic, Run.DefaultTimeout)
+                .Topics[0]
+                .Partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning))
+        );
         var records = new List<Message<string, string>>();
         await Run.UntilAsync($"{topic} contains all expected records", () =>
         {
-            while (consumer.Consume(TimeSpan.FromMilliseconds(100)) is { } next) records.Add(next.Message);
+            while (consumer.Consume(TimeSpan.FromMilliseconds(100)) is { } next)
+                records.Add(next.Message);
             return Task.FromResult(isEnough(records));
         });
         return records;
     }
 
-    public static string Header(Message<string, string> record, string name) => Encoding.UTF8.GetString(record.Headers.GetLastBytes(name));
+    public static string Header(Message<string, string> record, string name) =>
+        Encoding.UTF8.GetString(record.Headers.GetLastBytes(name));
 }

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Confluent.Kafka;
-using RaftQueue.Client;
 using RaftQueue.Cli.Tests;
+using RaftQueue.Client;
 
 namespace RaftQueue.Kafka.Tests;
 
@@ -9,7 +9,13 @@ namespace RaftQueue.Kafka.Tests;
 public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();
-    private readonly RaftQueueClient _client = new(new RaftQueueClientOptions { Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)], RetryFor = Run.DefaultTimeout });
+    private readonly RaftQueueClient _client = new(
+        new RaftQueueClientOptions
+        {
+            Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)],
+            RetryFor = Run.DefaultTimeout,
+        }
+    );
 
     public void Dispose()
     {
@@ -25,12 +31,17 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         string[] jobs = await FinishAsync("ends", 2, job => job == 1);
         await FinishAsync("others", 1);
         await FinishAsync("ends", 1);
-        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("ends", records => records.DistinctBy(record => record.Key).Count() >= 3);
+        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("ends", records =>
+            records.DistinctBy(record => record.Key).Count() >= 3
+        );
         Assert.All(records, record => Assert.StartsWith("ends/", record.Key, StringComparison.Ordinal));
         // A job may be delivered twice.
         Message<string, string> dead = records.First(record => record.Key == $"ends/{jobs[1]}");
         JsonElement value = JsonDocument.Parse(dead.Value).RootElement;
-        Assert.Equal((jobs[1], "dead", "no such address"), (value.GetProperty("id").GetString(), value.GetProperty("state").GetString(), value.GetProperty("error").GetString()));
+        Assert.Equal(
+            (jobs[1], "dead", "no such address"),
+            (value.GetProperty("id").GetString(), value.GetProperty("state").GetString(), value.GetProperty("error").GetString())
+        );
         Assert.False(value.TryGetProperty("payload", out _));
         Assert.Equal((jobs[1], "dead"), (MockKafka.Header(dead, "job"), MockKafka.Header(dead, "state")));
         Assert.Equal(value.GetProperty("version").GetRawText(), MockKafka.Header(dead, "version"));
@@ -51,7 +62,9 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
 
         string[] finished = await finishing;
         using Relay next = Start("killed", "--queue", "killed");
-        await _kafka.ReadAsync("killed", records => finished.All(records.Select(record => record.Key["killed/".Length..]).ToHashSet().Contains));
+        await _kafka.ReadAsync("killed", records =>
+            finished.All(records.Select(record => record.Key["killed/".Length..]).ToHashSet().Contains)
+        );
         Assert.Equal((1, 0), (next.Count("resuming after"), next.Count("missed")));
     }
 
@@ -100,23 +113,43 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         await File.WriteAllTextAsync(scratch.Path("settings"), "# smaller than an error\nmessage.max.bytes = 3000\n");
         using Relay relay = Start("large", "--queue", "large", "--kafka-settings", scratch.Path("settings"));
         string[] jobs = await FinishAsync("large", 2, job => job == 1, error: new string('x', 4000));
-        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("large", records => records.DistinctBy(record => record.Key).Count() >= 2);
+        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("large", records =>
+            records.DistinctBy(record => record.Key).Count() >= 2
+        );
         Assert.Equal(
             ["finishedAt", "id", "queue", "state", "version"],
-            JsonDocument.Parse(records.First(record => record.Key == $"large/{jobs[1]}").Value).RootElement.EnumerateObject().Select(member => member.Name).Order());
+            JsonDocument
+                .Parse(records.First(record => record.Key == $"large/{jobs[1]}").Value)
+                .RootElement.EnumerateObject()
+                .Select(member => member.Name)
+                .Order()
+        );
         await relay.WaitForOutputAsync($"job {jobs[1]} of queue large is too large");
     }
 
-    private Relay Start(string topic, params string[] arguments) => new(cluster, [$"kafka://{_kafka.Brokers}/{topic}", .. arguments]);
+    private Relay Start(string topic, params string[] arguments) =>
+        new(cluster, [$"kafka://{_kafka.Brokers}/{topic}", .. arguments]);
 
     /// <summary>Enqueues jobs, acks or fails each of them, and returns their ids.</summary>
-    private async Task<string[]> FinishAsync(string queue, int count, Func<int, bool>? dies = null, string error = "no such address")
+    private async Task<string[]> FinishAsync(
+        string queue,
+        int count,
+        Func<int, bool>? dies = null,
+        string error = "no such address"
+    )
     {
-        IReadOnlyList<EnqueuedJob> jobs = await _client.EnqueueBatchAsync(queue, [.. Enumerable.Range(0, count).Select(_ => new NewJob { Payload = JsonText.Parse("""{"n":1.0}""") })]);
-        for (int done = 0; done < count;)
+        IReadOnlyList<EnqueuedJob> jobs = await _client.EnqueueBatchAsync(
+            queue,
+            [.. Enumerable.Range(0, count).Select(_ => new NewJob { Payload = JsonText.Parse("""{"n":1.0}""") })]
+        );
+        for (int done = 0; done < count; )
         {
-            IReadOnlyList<Job> leased = await _client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = 50, Wait = TimeSpan.FromSeconds(5) });
-            ILookup<bool, string> tokens = leased.Select((job, i) => (job.Lease!.Token, IsDead: dies?.Invoke(done + i) == true)).ToLookup(job => job.IsDead, job => job.Token!);
+            IReadOnlyList<Job> leased = await _client.LeaseAsync(
+                new LeaseRequest([queue]) { MaxJobs = 50, Wait = TimeSpan.FromSeconds(5) }
+            );
+            ILookup<bool, string> tokens = leased
+                .Select((job, i) => (job.Lease!.Token, IsDead: dies?.Invoke(done + i) == true))
+                .ToLookup(job => job.IsDead, job => job.Token!);
             LeaseResult[] results =
             [
                 .. await _client.AckAsync([.. tokens[false].Select(token => new Ack(token))]),

@@ -61,12 +61,23 @@ public sealed class FuzzTests
             {
                 int position = reader.Position;
                 MessagePackReader copy = reader;
-                bool moved = copy.TryReadInt64(out _) | copy.TryReadUInt64(out _) | copy.TryReadInt32(out _) | copy.TryReadDouble(out _)
-                    | copy.TryReadBool(out _) | copy.TryReadNil() | copy.TryReadString(out _) | copy.TryReadBinary(out _)
-                    | copy.TryReadArrayHeader(out _) | copy.TryReadMapHeader(out _);
-                if (moved != (copy.Position > position)) return false;
-                if (!reader.TrySkip()) break;
-                if (reader.Position <= position || reader.Position > bytes.Length - start) return false;
+                bool moved =
+                    copy.TryReadInt64(out _)
+                    | copy.TryReadUInt64(out _)
+                    | copy.TryReadInt32(out _)
+                    | copy.TryReadDouble(out _)
+                    | copy.TryReadBool(out _)
+                    | copy.TryReadNil()
+                    | copy.TryReadString(out _)
+                    | copy.TryReadBinary(out _)
+                    | copy.TryReadArrayHeader(out _)
+                    | copy.TryReadMapHeader(out _);
+                if (moved != (copy.Position > position))
+                    return false;
+                if (!reader.TrySkip())
+                    break;
+                if (reader.Position <= position || reader.Position > bytes.Length - start)
+                    return false;
             }
         }
 

@@ -9,10 +9,12 @@ public sealed class PooledBufferTests
     public void GrowingPreservesTheContent()
     {
         using var buffer = new PooledBuffer(initialBytes: 0);
-        for (int i = 0; i < 100_000; i++) buffer.Write([(byte)i]);
+        for (int i = 0; i < 100_000; i++)
+            buffer.Write([(byte)i]);
         Assert.Equal(100_000, buffer.Length);
         ReadOnlySpan<byte> written = buffer.WrittenSpan;
-        for (int i = 0; i < written.Length; i++) Assert.Equal((byte)i, written[i]);
+        for (int i = 0; i < written.Length; i++)
+            Assert.Equal((byte)i, written[i]);
         Assert.Equal(100_000, buffer.WrittenMemory.Length);
     }
 
@@ -44,7 +46,7 @@ public sealed class PooledBufferTests
     [InlineData(0, 0)]
     [InlineData(100, 100)]
     [InlineData(2_000_000, 2_000_000)] // The array itself is handed over.
-    [InlineData(100, 2_000_000)]       // Too much of the array is unused to hand it over.
+    [InlineData(100, 2_000_000)] // Too much of the array is unused to hand it over.
     public void DetachedMemoryIsNotOverwritten(int length, int reserved)
     {
         using var buffer = new PooledBuffer(initialBytes: 0);
@@ -95,7 +97,8 @@ public sealed class PooledBufferTests
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
-            for (int i = 0; i < 1_000; i++) WriteJob(buffer, text);
+            for (int i = 0; i < 1_000; i++)
+                WriteJob(buffer, text);
             allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         }
 
@@ -131,10 +134,12 @@ public sealed class PooledBufferTests
     public void GrowingBeyondThePoolPreservesTheContent()
     {
         using var buffer = new PooledBuffer();
-        for (int i = 0; i < 3_000_000; i++) buffer.Write([(byte)(i % 251)]);
+        for (int i = 0; i < 3_000_000; i++)
+            buffer.Write([(byte)(i % 251)]);
         ReadOnlySpan<byte> written = buffer.WrittenSpan;
         Assert.Equal(3_000_000, written.Length);
-        for (int i = 0; i < written.Length; i++) Assert.Equal((byte)(i % 251), written[i]);
+        for (int i = 0; i < written.Length; i++)
+            Assert.Equal((byte)(i % 251), written[i]);
     }
 
     [Fact]
@@ -144,7 +149,8 @@ public sealed class PooledBufferTests
         buffer.Write([1, 2, 3]);
         buffer.Reserve(3_000_000);
         byte[] reserved = ArrayOf(buffer);
-        for (int written = 0; written < 3_000_000; written += 1000) buffer.Write(new byte[1000]);
+        for (int written = 0; written < 3_000_000; written += 1000)
+            buffer.Write(new byte[1000]);
         Assert.Same(reserved, ArrayOf(buffer));
         Assert.True(buffer.WrittenSpan[..4].SequenceEqual<byte>([1, 2, 3, 0]));
 

@@ -178,7 +178,8 @@ public sealed class ReaderTests
     {
         byte[] unit = opener == 0x81 ? [0x81, 0xc0] : [opener];
         byte[] bytes = new byte[(unit.Length * depth) + 1];
-        for (int i = 0; i < depth; i++) unit.CopyTo(bytes, i * unit.Length);
+        for (int i = 0; i < depth; i++)
+            unit.CopyTo(bytes, i * unit.Length);
         bytes[^1] = 0xc0;
         return bytes;
     }

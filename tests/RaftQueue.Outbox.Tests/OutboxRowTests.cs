@@ -14,7 +14,10 @@ public sealed class OutboxRowTests
     [Theory]
     [InlineData("{}", "{" + Unique + "}")]
     [InlineData(" { } ", "{" + Unique + " } ")]
-    [InlineData("""{"payload":{"unique":1.0,"a":[{"unique":2}]}}""", "{" + Unique + ""","payload":{"unique":1.0,"a":[{"unique":2}]}}""")]
+    [InlineData(
+        """{"payload":{"unique":1.0,"a":[{"unique":2}]}}""",
+        "{" + Unique + ""","payload":{"unique":1.0,"a":[{"unique":2}]}}"""
+    )]
     [InlineData("""{"payload":"ä\u0000"}""", "{" + Unique + ""","payload":"ä\u0000"}""")]
     public void AJobGetsTheKeyOfItsRowAndKeepsItsText(string job, string sent)
     {
@@ -47,5 +50,6 @@ public sealed class OutboxRowTests
     [Theory]
     [InlineData("")]
     [InlineData("..")]
-    public void AQueueNameThatIsInvalidInAUrlIsRejected(string queue) => Assert.NotNull(new OutboxRow(1, "7", queue, "{}").RejectionReason);
+    public void AQueueNameThatIsInvalidInAUrlIsRejected(string queue) =>
+        Assert.NotNull(new OutboxRow(1, "7", queue, "{}").RejectionReason);
 }

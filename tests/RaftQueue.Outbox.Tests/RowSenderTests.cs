@@ -7,7 +7,10 @@ namespace RaftQueue.Outbox.Tests;
 
 public sealed class RowSenderTests
 {
-    private readonly OutboxRow[] _rows = [.. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}"""))];
+    private readonly OutboxRow[] _rows =
+    [
+        .. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}""")),
+    ];
 
     /// <summary>A wrong cluster address or a missing token must not empty the outbox.</summary>
     [Theory]
@@ -29,7 +32,8 @@ public sealed class RowSenderTests
         int capacity = 3;
         RaftQueueException? failure = await SendAsync(jobs =>
         {
-            if (jobs.Count > capacity) return (429, "queue_full");
+            if (jobs.Count > capacity)
+                return (429, "queue_full");
             capacity -= jobs.Count;
             return (201, "");
         });
@@ -67,25 +71,36 @@ public sealed class RowSenderTests
     public async Task AJobWithAReferenceIsNotWrittenToTheOutbox()
     {
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")] });
-        await Assert.ThrowsAsync<ArgumentException>(
-            () => new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] }));
+        await Assert.ThrowsAsync<ArgumentException>(() =>
+            new JobOutbox(client).ToTextAsync("mail", new NewJob { DependsOn = ["#a"] })
+        );
     }
 
     private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> respond)
     {
         using var cluster = new FakeCluster(respond);
-        using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster });
+        using var client = new RaftQueueClient(
+            new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster }
+        );
         return await new RowSender(client).TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);
     }
 
     /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>
     private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond) : HttpMessageHandler
     {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             using JsonDocument batch = JsonDocument.Parse(await request.Content!.ReadAsStringAsync(cancellationToken));
-            (int status, string code) = respond([.. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32())]);
-            return new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent($$"""{"code":"{{code}}","detail":"why"}""", Encoding.UTF8, "application/json") };
+            (int status, string code) = respond([
+                .. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32()),
+            ]);
+            return new HttpResponseMessage((HttpStatusCode)status)
+            {
+                Content = new StringContent($$"""{"code":"{{code}}","detail":"why"}""", Encoding.UTF8, "application/json"),
+            };
         }
     }
 }

@@ -12,14 +12,17 @@ public sealed class BoundedStepTests
     {
         const int Resident = 30_000;
         CheckpointWorld world = new(61, residentPages: Resident);
-        for (int i = 0; i < Resident - 1_000; i++) world.Store.Allocate();
+        for (int i = 0; i < Resident - 1_000; i++)
+            world.Store.Allocate();
         for (int round = 0; round < 4; round++)
         {
             world.Store.BeginStep();
-            for (uint page = 1; page <= world.Store.AllocatedPages; page++) Touch(world.Store, page);
+            for (uint page = 1; page <= world.Store.AllocatedPages; page++)
+                Touch(world.Store, page);
         }
 
-        while (world.Store.Counters.Evictions == 0) world.Store.Allocate();
+        while (world.Store.Counters.Evictions == 0)
+            world.Store.Allocate();
         Assert.InRange(world.Store.MaxVisits, 1, 20 * 1024 + 1);
         Assert.InRange(world.Store.Counters.ResidentPages, 1, Resident);
     }
@@ -33,7 +36,8 @@ public sealed class BoundedStepTests
         const int Resident = 30_000;
         CheckpointWorld world = new(65, residentPages: Resident);
         int sent = 0;
-        while (world.Store.AllocatedPages < Resident - 1_000) world.Store.Allocate();
+        while (world.Store.AllocatedPages < Resident - 1_000)
+            world.Store.Allocate();
         world.Store.AttachWriter(() => sent++);
         for (int i = 1; i <= 7; i++)
         {
@@ -54,9 +58,11 @@ public sealed class BoundedStepTests
         using var disk = new ShortPagesDisk((int)Slots);
         using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, CheckpointWorld.Path, new CheckpointOptions());
         SlotFile slots = file.Slots;
-        while (slots.Slots < Slots) slots.TryGrow(slots.Slots);
+        while (slots.Slots < Slots)
+            slots.TryGrow(slots.Slots);
         var kept = new SlotMap();
-        for (uint slot = Superblock.SlotCount; slot < Slots; slot++) kept.Add(slot);
+        for (uint slot = Superblock.SlotCount; slot < Slots; slot++)
+            kept.Add(slot);
         slots.SetKept([kept]);
         slots.Sweep();
         long free = slots.FreeSlots;
@@ -67,9 +73,7 @@ public sealed class BoundedStepTests
         Assert.True(slots.Busy.Contains(BlockSlots));
         Assert.True(slots.TryTake(null, SlotUse.Checkpoint, 1, out uint taken, out _));
         Assert.Equal((uint)Superblock.SlotCount, taken);
-        while (slots.SweepNext(ref block))
-        {
-        }
+        while (slots.SweepNext(ref block)) { }
 
         Assert.Equal(slots.Slots - Superblock.SlotCount - 1, slots.FreeSlots);
         Assert.Equal(1, slots.Busy.Count());
@@ -83,9 +87,7 @@ public sealed class BoundedStepTests
         const int Pages = 20_000;
         CheckpointWorld world = new(62);
         using CheckpointWriter writer = ChangeAllWhileFrozen(world, Pages);
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         writer.Commit();
         Assert.Equal(2 * Pages, world.Store.Counters.ResidentPages);
@@ -102,7 +104,8 @@ public sealed class BoundedStepTests
         const int Pages = 20_000;
         CheckpointWorld world = new(62);
         using CheckpointWriter writer = ChangeAllWhileFrozen(world, Pages);
-        while (writer.BlocksWritten < Pages / 4) writer.RunOnce();
+        while (writer.BlocksWritten < Pages / 4)
+            writer.RunOnce();
         writer.Abort();
         int steps = 0;
         long before = world.Store.Counters.ResidentPages;
@@ -110,7 +113,8 @@ public sealed class BoundedStepTests
         {
             long now = world.Store.Counters.ResidentPages;
             // The frames that were already copied are all released in the first step.
-            if (steps++ > 0) Assert.InRange(before - now, 0, 1024 + 256);
+            if (steps++ > 0)
+                Assert.InRange(before - now, 0, 1024 + 256);
             before = now;
         }
 
@@ -124,16 +128,18 @@ public sealed class BoundedStepTests
     {
         const int Resident = 600;
         CheckpointWorld world = new(65, residentPages: Resident);
-        while (world.Store.AllocatedPages < 300) world.Store.Allocate();
+        while (world.Store.AllocatedPages < 300)
+            world.Store.Allocate();
         using CheckpointWriter writer = world.File.BeginWrite(world.Store.Freeze(CheckpointWorld.InfoFor(1)));
-        for (uint page = 1; page <= 250; page++) Change(world.Store, page);
+        for (uint page = 1; page <= 250; page++)
+            Change(world.Store, page);
         long copies = world.Store.Counters.ResidentPages;
-        while (writer.BlocksWritten < 200) writer.RunOnce();
-        while (world.Store.Counters.ResidentPages >= copies - 150) world.Store.Allocate();
+        while (writer.BlocksWritten < 200)
+            writer.RunOnce();
+        while (world.Store.Counters.ResidentPages >= copies - 150)
+            world.Store.Allocate();
         Assert.Equal(0, world.Store.Counters.Evictions);
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         writer.Commit();
     }
@@ -156,11 +162,10 @@ public sealed class BoundedStepTests
 
         world.Model.AssertHeldBy(world.Store);
         Assert.Equal(world.Store.ComputeRootHash(), world.Checkpoint());
-        while (world.Store.CleanUpStep())
-        {
-        }
+        while (world.Store.CleanUpStep()) { }
 
-        if (residentPages == 0) Assert.Equal(world.Store.AllocatedPages, world.Store.Counters.ResidentPages);
+        if (residentPages == 0)
+            Assert.Equal(world.Store.AllocatedPages, world.Store.Counters.ResidentPages);
         world.Reopen();
     }
 
@@ -178,21 +183,22 @@ public sealed class BoundedStepTests
             world.Churn(60, 200);
             using (CheckpointWriter writer = world.Begin())
             {
-                for (int slice = 0; slice < i % 5 && writer.RunOnce(); slice++) world.Churn(5, 200);
+                for (int slice = 0; slice < i % 5 && writer.RunOnce(); slice++)
+                    world.Churn(5, 200);
                 writer.Abort();
             }
 
             Assert.True(world.Store.CleanUpStep() || world.Store.DirtyPages < 4);
-            for (int step = 0; step < 30 && world.Store.CleanUpStep(); step++) world.Churn(4, 200);
+            for (int step = 0; step < 30 && world.Store.CleanUpStep(); step++)
+                world.Churn(4, 200);
             world.Model.AssertHeldBy(world.Store);
-            if (i % 3 != 0) continue;
+            if (i % 3 != 0)
+                continue;
             ulong hash = world.Store.ComputeRootHash();
             Assert.Equal(hash, world.Checkpoint());
         }
 
-        while (world.Store.CleanUpStep())
-        {
-        }
+        while (world.Store.CleanUpStep()) { }
 
         Assert.Equal(world.Store.ComputeRootHash(), world.Checkpoint());
         world.Reopen();
@@ -204,8 +210,10 @@ public sealed class BoundedStepTests
     {
         const int Pages = 50_000;
         using PageStore store = PageStore.Create(new PageStoreOptions());
-        while (store.AllocatedPages < Pages) store.Allocate();
-        for (uint page = 3; page < Pages; page++) store.Free(new PageNumber(page));
+        while (store.AllocatedPages < Pages)
+            store.Allocate();
+        for (uint page = 3; page < Pages; page++)
+            store.Free(new PageNumber(page));
         store.Free(new PageNumber(Pages));
         Assert.InRange(store.FreePages, Pages - 2 - 1024, Pages - 3);
         for (int i = 0; i < 50; i++)
@@ -221,9 +229,11 @@ public sealed class BoundedStepTests
     /// <summary>Starts a checkpoint of the given number of pages and changes each page before it is written.</summary>
     private static CheckpointWriter ChangeAllWhileFrozen(CheckpointWorld world, int pages)
     {
-        while (world.Store.AllocatedPages < pages) world.Store.Allocate();
+        while (world.Store.AllocatedPages < pages)
+            world.Store.Allocate();
         CheckpointWriter writer = world.File.BeginWrite(world.Store.Freeze(CheckpointWorld.InfoFor(1)));
-        for (uint page = 1; page <= pages; page++) Change(world.Store, page);
+        for (uint page = 1; page <= pages; page++)
+            Change(world.Store, page);
         return writer;
     }
 

@@ -14,16 +14,20 @@ public sealed class BufferPoolTests : IDisposable
     [Fact]
     public void OnlyCompleteChunksAreReleased()
     {
-        for (uint frame = 0; frame < 4 * Chunk; frame++) Assert.Equal(frame, _pool.Take());
-        for (uint frame = 0; frame < 100; frame++) _pool.Return(frame);
+        for (uint frame = 0; frame < 4 * Chunk; frame++)
+            Assert.Equal(frame, _pool.Take());
+        for (uint frame = 0; frame < 100; frame++)
+            _pool.Return(frame);
         _pool.LowerLimit((2 * Chunk) + 1);
-        for (uint frame = 3 * Chunk; frame < (4 * Chunk) - 1; frame++) _pool.Return(frame);
+        for (uint frame = 3 * Chunk; frame < (4 * Chunk) - 1; frame++)
+            _pool.Return(frame);
         Assert.Equal((4 * Chunk, (3 * Chunk) + 1 - 100), (_pool.Filled, _pool.Taken));
         _pool.Return((4 * Chunk) - 1);
         Assert.Equal((3 * Chunk, (3 * Chunk) - 100), (_pool.Filled, _pool.Taken));
 
         // Retained frames are used first. Released memory is used only when no other frame is free.
-        for (int i = 0; i < 100; i++) Assert.InRange(_pool.Take(), 0u, 99u);
+        for (int i = 0; i < 100; i++)
+            Assert.InRange(_pool.Take(), 0u, 99u);
         Assert.Equal(3 * Chunk, _pool.Filled);
         Assert.InRange(_pool.Take(), 3u * Chunk, (4u * Chunk) - 1);
         Assert.Equal((4 * Chunk, (3 * Chunk) + 1), (_pool.Filled, _pool.Taken));
@@ -32,10 +36,12 @@ public sealed class BufferPoolTests : IDisposable
     [Fact]
     public void FramesReturnedInAChainAreReleasedToo()
     {
-        for (int i = 0; i < 3 * Chunk; i++) _pool.Take();
+        for (int i = 0; i < 3 * Chunk; i++)
+            _pool.Take();
         _pool.LowerLimit(Chunk);
         var chain = new FrameChain();
-        for (uint frame = 0; frame < 2 * Chunk; frame++) chain.Add(frame);
+        for (uint frame = 0; frame < 2 * Chunk; frame++)
+            chain.Add(frame);
         _pool.Return(chain);
         Assert.Equal(3 * Chunk, _pool.Filled);
         _pool.SetAsideFree();

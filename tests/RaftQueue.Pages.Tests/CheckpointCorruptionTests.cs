@@ -25,12 +25,11 @@ public sealed class CheckpointCorruptionTests
         Assert.False(world.Check().IsClean);
 
         // The next checkpoint must overwrite the corrupted one, not the older one.
-        using (PageHandle page = store.Pin(PageNumber.Root, PageIntent.Write)) page.Write[9] = 9;
+        using (PageHandle page = store.Pin(PageNumber.Root, PageIntent.Write))
+            page.Write[9] = 9;
         using (CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(3))))
         {
-            while (writer.RunOnce())
-            {
-            }
+            while (writer.RunOnce()) { }
 
             writer.Commit();
         }
@@ -46,7 +45,8 @@ public sealed class CheckpointCorruptionTests
     public void TheOlderCheckpointIsIntactWhenItSharesTableNodesWithTheCorruptedOne()
     {
         var world = new CheckpointWorld(12);
-        for (int i = 1; i < 700; i++) world.Model.Allocate(world.Store);
+        for (int i = 1; i < 700; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
         world.Model.Write(world.Store, 300, world.Random);
         world.Checkpoint();
@@ -119,9 +119,11 @@ public sealed class CheckpointCorruptionTests
             CheckpointWorld world = TwoCheckpoints(out _, out _);
             using IDiskFile file = world.Disk.Open(CheckpointWorld.Path, create: false);
             byte[] garbage = new byte[1 + random.NextBelow(9000)];
-            for (int i = 0; i < garbage.Length; i++) garbage[i] = (byte)random.NextUInt64();
+            for (int i = 0; i < garbage.Length; i++)
+                garbage[i] = (byte)random.NextUInt64();
             file.WriteAt(random.NextBelow(file.Length), garbage);
-            if (round % 3 == 0) file.SetLength(random.NextBelow(file.Length));
+            if (round % 3 == 0)
+                file.SetLength(random.NextBelow(file.Length));
             CheckpointCheckReport report = world.Check();
             Assert.Equal(report.CorruptionCount == 0, report.Corruptions.Count == 0);
         }
@@ -138,10 +140,14 @@ public sealed class CheckpointCorruptionTests
         CheckpointWorld world = TwoCheckpoints(out Superblock newest, out TableNode root);
         TableNode leaf = root.Child(0)!.Child(0)!.Clone();
         TableEntry entry = leaf[3];
-        if (what == "used twice") leaf.Set(200, entry);
-        if (what == "outside the file") leaf.Set(3, entry with { Slot = 1_000_000 });
-        if (what == "checksum in an empty entry") leaf.Set(200, new TableEntry(0, 1, 1));
-        if (what == "the superblock says") leaf.Set(3, default);
+        if (what == "used twice")
+            leaf.Set(200, entry);
+        if (what == "outside the file")
+            leaf.Set(3, entry with { Slot = 1_000_000 });
+        if (what == "checksum in an empty entry")
+            leaf.Set(200, new TableEntry(0, 1, 1));
+        if (what == "the superblock says")
+            leaf.Set(3, default);
         TableNode middle = root.Child(0)!.Clone();
         TableNode top = root.Clone();
         middle.Set(0, new TableEntry(middle[0].Slot, leaf.Crc(), leaf.Hash()));
@@ -175,7 +181,8 @@ public sealed class CheckpointCorruptionTests
             using PageStore store = file.Load(new PageStoreOptions());
             world.ByIndex[1].AssertHeldBy(store);
             CheckpointCorruption corruption = Assert.Single(file.Corruptions);
-            if (slot == leaf[13].Slot) Assert.Equal(new PageNumber(13), corruption.Page);
+            if (slot == leaf[13].Slot)
+                Assert.Equal(new PageNumber(13), corruption.Page);
             Assert.False(CheckpointCheck.Check(disk, CheckpointWorld.Path, _ => { }).IsClean);
         }
     }
@@ -183,9 +190,11 @@ public sealed class CheckpointCorruptionTests
     private static CheckpointWorld TwoCheckpoints(out Superblock newest, out TableNode root)
     {
         var world = new CheckpointWorld(11);
-        for (int i = 0; i < 20; i++) world.Model.Allocate(world.Store);
+        for (int i = 0; i < 20; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
-        for (uint page = 1; page <= 20; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 20; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         (newest, root, _) = ReadTable(world, 2);
         return world;
@@ -196,7 +205,8 @@ public sealed class CheckpointCorruptionTests
         byte[] all = world.Disk.ReadAll(CheckpointWorld.Path);
         Superblock superblock = Superblock.TryDecode(all.AsSpan(0, PageStore.PageSize))!;
         var second = Superblock.TryDecode(all.AsSpan(PageStore.PageSize, PageStore.PageSize));
-        if (superblock.Info.Index.Value != index) superblock = second!;
+        if (superblock.Info.Index.Value != index)
+            superblock = second!;
         Assert.Equal(index, superblock.Info.Index.Value);
         using IDiskFile file = world.Disk.Open(CheckpointWorld.Path, create: false);
         (TableNode? root, SlotMap map) = TableReader.Read(file, superblock, corruption => Assert.Fail(corruption.ToString()));
@@ -214,7 +224,14 @@ public sealed class CheckpointCorruptionTests
             _ => root.Child(0)!.Child(0)![13].Slot,
         };
         Flip(world, slot);
-        return what switch { 0 => "superblock 1", 1 => "table root", 2 => "table node", 3 => "table leaf", _ => "page 13" };
+        return what switch
+        {
+            0 => "superblock 1",
+            1 => "table root",
+            2 => "table node",
+            3 => "table leaf",
+            _ => "page 13",
+        };
     }
 
     private static void Flip(CheckpointWorld world, uint slot) =>

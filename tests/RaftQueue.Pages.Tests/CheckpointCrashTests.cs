@@ -17,7 +17,8 @@ public sealed class CheckpointCrashTests
         for (long at = 1; at <= operations; at++)
         {
             CrashAndReopen(at, 1, CrashMode.ProcessDeath, residentPages);
-            for (ulong seed = 1; seed <= PowerLosses; seed++) CrashAndReopen(at, seed, CrashMode.PowerLoss, residentPages);
+            for (ulong seed = 1; seed <= PowerLosses; seed++)
+                CrashAndReopen(at, seed, CrashMode.PowerLoss, residentPages);
         }
     }
 
@@ -51,7 +52,8 @@ public sealed class CheckpointCrashTests
             for (long at = 1; at <= operations + 1; at++)
             {
                 InstallAndCrash(sender, repairs, at, 1, CrashMode.ProcessDeath);
-                for (ulong seed = 1; seed <= PowerLosses; seed++) InstallAndCrash(sender, repairs, at, seed, CrashMode.PowerLoss);
+                for (ulong seed = 1; seed <= PowerLosses; seed++)
+                    InstallAndCrash(sender, repairs, at, seed, CrashMode.PowerLoss);
             }
         }
     }
@@ -87,7 +89,8 @@ public sealed class CheckpointCrashTests
         long found = world.File.Newest?.Index.Value ?? 0;
         Assert.True(
             found == before || found == before + 1,
-            $"operation {at}, seed {seed}, {mode}: committed {before}, found {found}");
+            $"operation {at}, seed {seed}, {mode}: committed {before}, found {found}"
+        );
         world.Churn(20);
         world.Checkpoint();
         world.Reopen();
@@ -149,8 +152,10 @@ public sealed class CheckpointCrashTests
         Assert.True(!finished || found == 9, $"a completed installation was lost, seed {seed}, operation {at}");
         using (PageStore loaded = file.Load(new PageStoreOptions()))
         {
-            if (found == 9) sender.Model.AssertHeldBy(loaded);
-            else world.ByIndex[found].AssertHeldBy(loaded);
+            if (found == 9)
+                sender.Model.AssertHeldBy(loaded);
+            else
+                world.ByIndex[found].AssertHeldBy(loaded);
         }
 
         // The recovered checkpoint survives another crash, and the same installation then succeeds.

@@ -44,9 +44,13 @@ public sealed class CheckpointDisownTests
                 world.ReopenFile();
                 world.File.Verify();
                 long found = world.File.Newest!.Index.Value;
-                Assert.True(found == checkpoints - 1 || found == checkpoints || found == NewIndex, $"operation {at - start}, {mode}: {found}");
+                Assert.True(
+                    found == checkpoints - 1 || found == checkpoints || found == NewIndex,
+                    $"operation {at - start}, {mode}: {found}"
+                );
                 using PageStore store = world.File.Load(world.StoreOptions);
-                if (found != NewIndex) world.ByIndex[found].AssertHeldBy(store);
+                if (found != NewIndex)
+                    world.ByIndex[found].AssertHeldBy(store);
             }
         }
     }
@@ -89,9 +93,7 @@ public sealed class CheckpointDisownTests
         world.ByIndex[world.File.Newest!.Index.Value].AssertHeldBy(store);
         Write(store);
         using CheckpointWriter writer = world.File.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(NewIndex)));
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         writer.Commit();
     }
@@ -110,7 +112,10 @@ public sealed class CheckpointDisownTests
                 Assert.Throws<SimulatedCrashException>(() => replace(world));
                 world.Disk.Crash(mode);
                 world.ReopenFile();
-                Assert.True(world.File.Newest is not null, $"operation {at - start}, {mode}: {string.Join("; ", world.File.Corruptions)}");
+                Assert.True(
+                    world.File.Newest is not null,
+                    $"operation {at - start}, {mode}: {string.Join("; ", world.File.Corruptions)}"
+                );
                 long found = world.File.Newest.Index.Value;
                 Assert.True(found == checkpoints || found == NewIndex, $"operation {at - start}, {mode}: {found}");
                 world.File.Verify();
@@ -142,9 +147,7 @@ public sealed class CheckpointDisownTests
         using PageStore store = PageStore.Create(world.StoreOptions, world.File);
         Write(store);
         using CheckpointWriter writer = world.File.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(NewIndex)));
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         writer.Commit();
     }

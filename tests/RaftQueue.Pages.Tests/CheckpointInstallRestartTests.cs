@@ -30,8 +30,10 @@ public sealed class CheckpointInstallRestartTests
     public void IdenticalPagesAreEachReused()
     {
         var sender = new CheckpointWorld(81);
-        while (sender.Store.AllocatedPages < Pages) sender.Model.Allocate(sender.Store);
-        for (uint page = 1; page <= Pages; page++) sender.Model.Write(sender.Store, page, new SplitMix64(page % 3));
+        while (sender.Store.AllocatedPages < Pages)
+            sender.Model.Allocate(sender.Store);
+        for (uint page = 1; page <= Pages; page++)
+            sender.Model.Write(sender.Store, page, new SplitMix64(page % 3));
         sender.Checkpoint();
         var receiver = new CheckpointWorld(82, residentPages: 16);
         long before = FetchHalf(sender, receiver);
@@ -53,7 +55,11 @@ public sealed class CheckpointInstallRestartTests
             receiver.Disk.Crash(CrashMode.PowerLoss, new SplitMix64(seed));
             receiver.ReopenFile();
             for (int i = 0; i < 20 && receiver.File.FileBytes > 0; i++)
-                receiver.Disk.FlipBit(CheckpointWorld.Path, (long)(seed * 7919 * (ulong)(i + 3) % (ulong)receiver.File.FileBytes), i % 8);
+                receiver.Disk.FlipBit(
+                    CheckpointWorld.Path,
+                    (long)(seed * 7919 * (ulong)(i + 3) % (ulong)receiver.File.FileBytes),
+                    i % 8
+                );
             Assert.Equal(Pages, CheckpointTransfer.Run(sender, receiver).PagesFetched);
             AssertSame(sender, receiver);
         }
@@ -72,7 +78,8 @@ public sealed class CheckpointInstallRestartTests
             using CheckpointInstaller installer = receiver.File.BeginInstall(verifyOwn: false);
             installer.Verify();
             installer.SetTargetFrom(reader);
-            for (int i = 0; i < 9; i++) CheckpointTransfer.Step(reader, installer);
+            for (int i = 0; i < 9; i++)
+                CheckpointTransfer.Step(reader, installer);
             bytes += installer.Progress.BytesFetched;
             receiver.Disk.Crash(CrashMode.ProcessDeath);
             receiver.ReopenFile();
@@ -92,7 +99,8 @@ public sealed class CheckpointInstallRestartTests
         CheckpointWorld sender = Sender();
         CheckpointWorld receiver = LaggingNode(84);
         long before = FetchHalf(sender, receiver);
-        if (mode == CrashMode.PowerLoss) receiver.File.Sync();
+        if (mode == CrashMode.PowerLoss)
+            receiver.File.Sync();
         receiver.Disk.Crash(mode);
         receiver.Reopen();
         Assert.Equal(2, receiver.File.Newest!.Index.Value);
@@ -115,13 +123,16 @@ public sealed class CheckpointInstallRestartTests
     public void ATransferResumesAfterTheSendersCheckpointChanged(bool hasOwn)
     {
         CheckpointWorld sender = Sender();
-        for (uint page = 3; page < 9; page++) sender.Model.Free(sender.Store, page);
+        for (uint page = 3; page < 9; page++)
+            sender.Model.Free(sender.Store, page);
         sender.Checkpoint();
         CheckpointWorld receiver = hasOwn ? LaggingNode(85) : new CheckpointWorld(85, residentPages: 16);
         long before = FetchHalf(sender, receiver);
         receiver.Disk.Crash(CrashMode.ProcessDeath);
-        for (int i = 0; i < 6; i++) sender.Model.Allocate(sender.Store);
-        for (uint page = 1; page <= 20; page++) sender.Model.Write(sender.Store, page, sender.Random);
+        for (int i = 0; i < 6; i++)
+            sender.Model.Allocate(sender.Store);
+        for (uint page = 1; page <= 20; page++)
+            sender.Model.Write(sender.Store, page, sender.Random);
         sender.Checkpoint();
         receiver.Reopen();
         long buffered = receiver.Options.SliceBytes / PageStore.PageSize;
@@ -139,7 +150,11 @@ public sealed class CheckpointInstallRestartTests
         long before = FetchHalf(sender, receiver, out CheckpointInstaller installer);
         installer.Dispose();
         long buffered = receiver.Options.SliceBytes / PageStore.PageSize;
-        Assert.InRange(CheckpointTransfer.Run(sender, receiver).BytesFetched / PageStore.PageSize, 1, Pages - before + buffered + 4);
+        Assert.InRange(
+            CheckpointTransfer.Run(sender, receiver).BytesFetched / PageStore.PageSize,
+            1,
+            Pages - before + buffered + 4
+        );
         AssertSame(sender, receiver);
     }
 
@@ -208,7 +223,8 @@ public sealed class CheckpointInstallRestartTests
         {
             for (uint slot = first; slot < next; slot += 2)
             {
-                if ((held >> (int)(slot - first) & 1) != 0) receiver.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 99, 2);
+                if ((held >> (int)(slot - first) & 1) != 0)
+                    receiver.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 99, 2);
             }
         }
 
@@ -226,8 +242,10 @@ public sealed class CheckpointInstallRestartTests
     {
         CheckpointWorld sender = Sender();
         CheckpointWorld receiver = LaggingNode(93, 4_000);
-        for (uint page = 4_000; page > 60; page--) receiver.Model.Free(receiver.Store, page);
-        for (int i = 0; i < 2; i++) receiver.Checkpoint();
+        for (uint page = 4_000; page > 60; page--)
+            receiver.Model.Free(receiver.Store, page);
+        for (int i = 0; i < 2; i++)
+            receiver.Checkpoint();
         Assert.True(receiver.File.Slots.FreeSlots > 6_000);
         long before = FetchHalf(sender, receiver);
         receiver.Disk.Crash(CrashMode.ProcessDeath);
@@ -310,7 +328,11 @@ public sealed class CheckpointInstallRestartTests
                 receiver.Store.BeginStep();
                 receiver.Model.Write(receiver.Store, page, receiver.Random);
                 receiver.File.Maintain();
-                Assert.InRange(receiver.File.FileBytes / PageStore.PageSize, 1, Superblock.SlotCount + (3 * (Pages + (Pages / 100) + 4)) + slack);
+                Assert.InRange(
+                    receiver.File.FileBytes / PageStore.PageSize,
+                    1,
+                    Superblock.SlotCount + (3 * (Pages + (Pages / 100) + 4)) + slack
+                );
             }
         }
 
@@ -359,7 +381,8 @@ public sealed class CheckpointInstallRestartTests
     private static CheckpointWorld LaggingNode(ulong seed, int pages = 60)
     {
         var world = new CheckpointWorld(seed, residentPages: 16);
-        while (world.Store.AllocatedPages < pages) world.Model.Allocate(world.Store);
+        while (world.Store.AllocatedPages < pages)
+            world.Model.Allocate(world.Store);
         for (int i = 0; i < 2; i++)
         {
             ChangeAll(world);
@@ -371,14 +394,17 @@ public sealed class CheckpointInstallRestartTests
 
     private static void ChangeAll(CheckpointWorld world)
     {
-        foreach (uint page in world.Model.Pages.Keys.ToList()) world.Model.Write(world.Store, page, world.Random);
+        foreach (uint page in world.Model.Pages.Keys.ToList())
+            world.Model.Write(world.Store, page, world.Random);
     }
 
     private static CheckpointWorld Sender(int pages = Pages)
     {
         var sender = new CheckpointWorld(81);
-        while (sender.Store.AllocatedPages < pages) sender.Model.Allocate(sender.Store);
-        for (uint page = 1; page <= pages; page++) sender.Model.Write(sender.Store, page, sender.Random);
+        while (sender.Store.AllocatedPages < pages)
+            sender.Model.Allocate(sender.Store);
+        for (uint page = 1; page <= pages; page++)
+            sender.Model.Write(sender.Store, page, sender.Random);
         sender.Checkpoint();
         return sender;
     }
@@ -395,7 +421,8 @@ public sealed class CheckpointInstallRestartTests
         installer = receiver.File.BeginInstall(verifyOwn: false);
         installer.Verify();
         installer.SetTargetFrom(reader);
-        while (installer.Progress.PagesFetched < pages) Assert.True(CheckpointTransfer.Step(reader, installer));
+        while (installer.Progress.PagesFetched < pages)
+            Assert.True(CheckpointTransfer.Step(reader, installer));
         return installer.Progress.PagesFetched;
     }
 

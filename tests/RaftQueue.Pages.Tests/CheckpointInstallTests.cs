@@ -13,31 +13,38 @@ public sealed class CheckpointInstallTests
     [Fact]
     public void OnlyPagesThatDifferAreFetched() =>
         Prop.ForAll(ArbMap.Default.ArbFor<(ushort Seed, byte Common, byte Apart, byte Own, byte Pages)>(), item =>
-        {
-            int pages = 3 + (item.Pages * 5);
-            CheckpointWorld sender = WithHistory(item.Seed, item.Common, pages);
-            CheckpointWorld receiver = WithHistory(item.Seed, item.Common, pages);
-            receiver.Churn(item.Own, pages);
-            receiver.Checkpoint();
-            for (int i = 0; i < 3; i++)
             {
-                sender.Churn(item.Apart, pages);
-                sender.Checkpoint();
-            }
+                int pages = 3 + (item.Pages * 5);
+                CheckpointWorld sender = WithHistory(item.Seed, item.Common, pages);
+                CheckpointWorld receiver = WithHistory(item.Seed, item.Common, pages);
+                receiver.Churn(item.Own, pages);
+                receiver.Checkpoint();
+                for (int i = 0; i < 3; i++)
+                {
+                    sender.Churn(item.Apart, pages);
+                    sender.Checkpoint();
+                }
 
-            long differ = sender.Model.Pages.Count(page =>
-                !receiver.Model.Pages.TryGetValue(page.Key, out byte[]? own) || !own.AsSpan().SequenceEqual(page.Value));
-            InstallProgress progress = CheckpointTransfer.Run(sender, receiver);
-            Assert.Equal((differ, differ), (progress.PagesNeeded, progress.PagesFetched));
-            Assert.InRange(progress.BytesFetched, differ * PageName.PageBytes, (differ * PageName.PageBytes) + (7 * PageName.NodeBytes));
-            AssertSame(sender, receiver);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(20)));
+                long differ = sender.Model.Pages.Count(page =>
+                    !receiver.Model.Pages.TryGetValue(page.Key, out byte[]? own) || !own.AsSpan().SequenceEqual(page.Value)
+                );
+                InstallProgress progress = CheckpointTransfer.Run(sender, receiver);
+                Assert.Equal((differ, differ), (progress.PagesNeeded, progress.PagesFetched));
+                Assert.InRange(
+                    progress.BytesFetched,
+                    differ * PageName.PageBytes,
+                    (differ * PageName.PageBytes) + (7 * PageName.NodeBytes)
+                );
+                AssertSame(sender, receiver);
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(20)));
 
     [Fact]
     public void AnEmptyNodeFetchesEverythingAndAnIdenticalOneNothing()
     {
         CheckpointWorld sender = WithHistory(7, 200, 900);
-        for (int i = 0; i < 700; i++) sender.Model.Allocate(sender.Store);
+        for (int i = 0; i < 700; i++)
+            sender.Model.Allocate(sender.Store);
         sender.Checkpoint();
         var receiver = new CheckpointWorld(8);
         Assert.Equal(sender.Model.Pages.Count, CheckpointTransfer.Run(sender, receiver).PagesFetched);
@@ -51,12 +58,15 @@ public sealed class CheckpointInstallTests
     {
         var sender = new CheckpointWorld(32, new CheckpointOptions());
         var receiver = new CheckpointWorld(33, new CheckpointOptions());
-        for (int i = 0; i < 66_000; i++) sender.Store.Allocate();
-        for (uint page = 300; page < 65_000; page++) sender.Store.Free(new PageNumber(page));
+        for (int i = 0; i < 66_000; i++)
+            sender.Store.Allocate();
+        for (uint page = 300; page < 65_000; page++)
+            sender.Store.Free(new PageNumber(page));
         sender.Checkpoint();
         Assert.Equal(1_301, CheckpointTransfer.Run(sender, receiver).PagesFetched);
 
-        using (PageHandle last = sender.Store.Pin(new PageNumber(65_999), PageIntent.Write)) last.Write.Fill(7);
+        using (PageHandle last = sender.Store.Pin(new PageNumber(65_999), PageIntent.Write))
+            last.Write.Fill(7);
         sender.Checkpoint();
         InstallProgress progress = CheckpointTransfer.Run(sender, receiver);
         Assert.Equal((1, PageName.PageBytes + (3L * PageName.NodeBytes)), (progress.PagesFetched, progress.BytesFetched));
@@ -65,9 +75,7 @@ public sealed class CheckpointInstallTests
         Assert.Equal(new PageNumber(300), store.Allocate());
         using (CheckpointWriter next = receiver.File.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(9))))
         {
-            while (next.RunOnce())
-            {
-            }
+            while (next.RunOnce()) { }
 
             next.Commit();
         }
@@ -87,7 +95,8 @@ public sealed class CheckpointInstallTests
             installer.SetTargetFrom(reader);
             for (int round = 0; round < 8; round++)
             {
-                for (int i = 0; i < 3; i++) CheckpointTransfer.Step(reader, installer, 9);
+                for (int i = 0; i < 3; i++)
+                    CheckpointTransfer.Step(reader, installer, 9);
 
                 // The checkpoint being read stays unchanged while the sender writes newer ones.
                 for (int i = 0; i < 4; i++)
@@ -107,7 +116,11 @@ public sealed class CheckpointInstallTests
             AssertSame(sender, receiver);
 
             // Pages that were fetched from an older checkpoint and have not changed are not fetched again.
-            Assert.InRange(installer.Progress.BytesFetched / PageName.PageBytes, sender.Model.Pages.Count, sender.Model.Pages.Count + 200);
+            Assert.InRange(
+                installer.Progress.BytesFetched / PageName.PageBytes,
+                sender.Model.Pages.Count,
+                sender.Model.Pages.Count + 200
+            );
             reader.Dispose();
         }
     }
@@ -125,7 +138,8 @@ public sealed class CheckpointInstallTests
         using (CheckpointReader first = one.File.OpenReader()!)
         {
             installer.SetTargetFrom(first);
-            for (int i = 0; i < 5; i++) CheckpointTransfer.Step(first, installer);
+            for (int i = 0; i < 5; i++)
+                CheckpointTransfer.Step(first, installer);
             installer.TakeWanted(new PageName[20]); // These pages are requested, but the connection breaks.
         }
 
@@ -137,7 +151,10 @@ public sealed class CheckpointInstallTests
         installer.Commit();
         AssertSame(two, receiver);
         Assert.InRange(
-            installer.Progress.BytesFetched, 0, (one.Model.Pages.Count * (long)PageName.PageBytes) + (4 * PageName.NodeBytes));
+            installer.Progress.BytesFetched,
+            0,
+            (one.Model.Pages.Count * (long)PageName.PageBytes) + (4 * PageName.NodeBytes)
+        );
     }
 
     [Fact]
@@ -232,7 +249,13 @@ public sealed class CheckpointInstallTests
         receiver.Reopen();
     }
 
-    private static void SetTargetWithLeaf(CheckpointInstaller installer, CheckpointInfo info, byte[] leaf, long pages, bool isAccepted = true)
+    private static void SetTargetWithLeaf(
+        CheckpointInstaller installer,
+        CheckpointInfo info,
+        byte[] leaf,
+        long pages,
+        bool isAccepted = true
+    )
     {
         ulong hash = HashOf(leaf, 1);
         byte[] middle = new byte[PageName.NodeBytes];

@@ -32,7 +32,8 @@ public sealed class CheckpointModelTests
                 once.Churn(25);
                 reloaded.Churn(25);
                 often.Checkpoint();
-                if (round % 3 != 1) continue;
+                if (round % 3 != 1)
+                    continue;
                 reloaded.Checkpoint();
                 reloaded.Reopen();
             }
@@ -71,19 +72,20 @@ public sealed class CheckpointModelTests
     public void OneChangedPageCostsItselfAndTheNodesAboveIt()
     {
         var world = new CheckpointWorld(6, new CheckpointOptions());
-        for (int i = 0; i < 66_000; i++) world.Store.Allocate();
-        for (uint page = 2; page <= 65_500; page++) world.Store.Free(new PageNumber(page));
+        for (int i = 0; i < 66_000; i++)
+            world.Store.Allocate();
+        for (uint page = 2; page <= 65_500; page++)
+            world.Store.Free(new PageNumber(page));
         using (CheckpointWriter all = world.File.BeginWrite(world.Store.Freeze(CheckpointWorld.InfoFor(1))))
         {
-            while (all.RunOnce())
-            {
-            }
+            while (all.RunOnce()) { }
 
             Assert.Equal(502 + 4 + 2 + 1, all.BlocksWritten); // Pages, leaves, middle nodes and the root.
             all.Commit();
         }
 
-        using (PageHandle page = world.Store.Pin(new PageNumber(66_000), PageIntent.Write)) page.Write[1] = 1;
+        using (PageHandle page = world.Store.Pin(new PageNumber(66_000), PageIntent.Write))
+            page.Write[1] = 1;
         using CheckpointWriter one = world.File.BeginWrite(world.Store.Freeze(CheckpointWorld.InfoFor(2)));
         Assert.False(one.RunOnce());
         Assert.Equal(4, one.BlocksWritten);
@@ -95,17 +97,20 @@ public sealed class CheckpointModelTests
     public void LeavesThatEmptyAndFillAgainLeaveNoTrace()
     {
         var world = new CheckpointWorld(8);
-        for (int i = 0; i < 1500; i++) world.Store.Allocate();
+        for (int i = 0; i < 1500; i++)
+            world.Store.Allocate();
         for (int round = 0; round < 12; round++)
         {
             uint first = 2 + (uint)world.Random.NextBelow(1000);
             uint count = 200 + (uint)world.Random.NextBelow(400);
             for (uint page = first; page < first + count; page++)
             {
-                if (world.Store.IsAllocated(new PageNumber(page))) world.Store.Free(new PageNumber(page));
+                if (world.Store.IsAllocated(new PageNumber(page)))
+                    world.Store.Free(new PageNumber(page));
             }
 
-            for (int i = (int)world.Random.NextBelow(300); i > 0; i--) world.Store.Allocate();
+            for (int i = (int)world.Random.NextBelow(300); i > 0; i--)
+                world.Store.Allocate();
             ulong hash = world.Store.ComputeRootHash();
             Assert.Equal(hash, world.Checkpoint());
             CheckpointFile again = CheckpointFile.OpenOrCreate(world.Disk, CheckpointWorld.Path, world.Options);
@@ -123,15 +128,19 @@ public sealed class CheckpointModelTests
         long maxUnsynced = 0;
         world.Disk.OnOperation = (kind, _) =>
         {
-            if (kind is DiskOperation.DataSync or DiskOperation.Allocate) unsynced = 0;
-            if (kind != DiskOperation.Write) return;
+            if (kind is DiskOperation.DataSync or DiskOperation.Allocate)
+                unsynced = 0;
+            if (kind != DiskOperation.Write)
+                return;
 
             // Count every write as a full slice, which is the largest possible write.
             maxUnsynced = Math.Max(maxUnsynced, unsynced += world.Options.SliceBytes);
         };
-        for (int i = 0; i < 2000; i++) world.Model.Allocate(world.Store);
+        for (int i = 0; i < 2000; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
-        for (uint page = 1; page <= 2000; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 2000; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         Assert.InRange(maxUnsynced, 1, world.Options.SyncBytes);
     }
@@ -160,7 +169,8 @@ public sealed class CheckpointModelTests
             }
             else if (kind < 37)
             {
-                if (Advance(writer!, hash, ref committed)) writer = null;
+                if (Advance(writer!, hash, ref committed))
+                    writer = null;
             }
             else if (kind < 38)
             {
@@ -170,7 +180,8 @@ public sealed class CheckpointModelTests
             else
             {
                 writer = null;
-                if (kind == 38) world.Disk.Crash(random.NextBelow(2) == 0 ? CrashMode.ProcessDeath : CrashMode.PowerLoss);
+                if (kind == 38)
+                    world.Disk.Crash(random.NextBelow(2) == 0 ? CrashMode.ProcessDeath : CrashMode.PowerLoss);
                 world.Reopen();
                 Assert.Equal(committed, world.File.Newest?.Index.Value ?? 0);
             }

@@ -12,10 +12,12 @@ public sealed class CheckpointReaderTests
     public void AllPagesAreEnumeratedInOrder(int batchSize)
     {
         var world = new CheckpointWorld(90);
-        for (int i = 1; i < 1_500; i++) world.Model.Allocate(world.Store);
+        for (int i = 1; i < 1_500; i++)
+            world.Model.Allocate(world.Store);
         for (uint page = 2; page <= 1_500; page++)
         {
-            if (page is > 300 and < 1_100 || page % 3 == 0) world.Model.Free(world.Store, page);
+            if (page is > 300 and < 1_100 || page % 3 == 0)
+                world.Model.Free(world.Store, page);
         }
 
         world.Checkpoint();
@@ -34,6 +36,9 @@ public sealed class CheckpointReaderTests
             }
         }
 
-        Assert.Equal(Enumerable.Range(1, 1_500).Select(page => (uint)page).Where(page => world.Store.IsAllocated(new PageNumber(page))), pages);
+        Assert.Equal(
+            Enumerable.Range(1, 1_500).Select(page => (uint)page).Where(page => world.Store.IsAllocated(new PageNumber(page))),
+            pages
+        );
     }
 }

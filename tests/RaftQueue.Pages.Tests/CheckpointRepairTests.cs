@@ -16,8 +16,13 @@ public sealed class CheckpointRepairTests
             var hit = new HashSet<uint>();
             foreach ((uint page, uint slot) in PagesOf(corrupted))
             {
-                if (random.NextBelow(9) > 0) continue;
-                corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + random.NextBelow(PageStore.PageSize), 3);
+                if (random.NextBelow(9) > 0)
+                    continue;
+                corrupted.Disk.FlipBit(
+                    CheckpointWorld.Path,
+                    (slot * (long)PageStore.PageSize) + random.NextBelow(PageStore.PageSize),
+                    3
+                );
                 hit.Add(page);
             }
 
@@ -32,7 +37,13 @@ public sealed class CheckpointRepairTests
     {
         (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(5);
         (uint page, uint slot) = PagesOf(corrupted).ElementAt(3);
-        var name = new PageName(0, page, PageHash.OfPage(corrupted.Disk.ReadAll(CheckpointWorld.Path).AsSpan((int)slot * PageStore.PageSize, PageStore.PageSize)));
+        var name = new PageName(
+            0,
+            page,
+            PageHash.OfPage(
+                corrupted.Disk.ReadAll(CheckpointWorld.Path).AsSpan((int)slot * PageStore.PageSize, PageStore.PageSize)
+            )
+        );
         corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
         using CheckpointReader good = sender.File.OpenReader()!;
         using CheckpointReader own = corrupted.File.OpenReader()!;
@@ -69,8 +80,16 @@ public sealed class CheckpointRepairTests
             using CheckpointReader own = corrupted.File.OpenReader()!;
             List<(uint Page, uint Slot)> pages = [.. PagesOf(corrupted)];
             byte[] file = corrupted.Disk.ReadAll(CheckpointWorld.Path);
-            PageName[] names = [.. pages.Select(page => new PageName(0, page.Page, PageHash.OfPage(file.AsSpan((int)page.Slot * PageStore.PageSize, PageStore.PageSize))))];
-            foreach ((_, uint slot) in pages) corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
+            PageName[] names =
+            [
+                .. pages.Select(page => new PageName(
+                    0,
+                    page.Page,
+                    PageHash.OfPage(file.AsSpan((int)page.Slot * PageStore.PageSize, PageStore.PageSize))
+                )),
+            ];
+            foreach ((_, uint slot) in pages)
+                corrupted.Disk.FlipBit(CheckpointWorld.Path, (slot * (long)PageStore.PageSize) + 77, 3);
             byte[] content = new byte[PageStore.PageSize];
             long syncs = corrupted.Disk.CountOf(DiskOperation.DataSync);
             foreach (PageName name in names)
@@ -109,7 +128,8 @@ public sealed class CheckpointRepairTests
         var corrupted = new CheckpointWorld(21);
         foreach (CheckpointWorld world in new[] { sender, corrupted })
         {
-            for (int i = 0; i < 600; i++) world.Model.Allocate(world.Store);
+            for (int i = 0; i < 600; i++)
+                world.Model.Allocate(world.Store);
             world.Churn(2000, 700);
             world.Checkpoint();
         }
@@ -133,7 +153,8 @@ public sealed class CheckpointRepairTests
     {
         (CheckpointWorld sender, CheckpointWorld corrupted) = Twins(4);
         long bytes = corrupted.File.FileBytes;
-        for (long at = 0; at < bytes; at += 64) corrupted.Disk.FlipBit(CheckpointWorld.Path, at, 2);
+        for (long at = 0; at < bytes; at += 64)
+            corrupted.Disk.FlipBit(CheckpointWorld.Path, at, 2);
         corrupted.ReopenFile();
         Assert.Equal(sender.Model.Pages.Count, CheckpointTransfer.Run(sender, corrupted).PagesFetched);
         CheckpointInstallTests.AssertSame(sender, corrupted);
@@ -171,7 +192,12 @@ public sealed class CheckpointRepairTests
         using CheckpointReader reader = sender.File.OpenReader()!;
         PageName[] names =
         [
-            PageName.Root(reader.RootHash), PageName.Root(reader.RootHash + 1), new(2, 9, 4), new(1, 70_000, 4), new(0, 16_000_000, 4), new(0, 1, 4),
+            PageName.Root(reader.RootHash),
+            PageName.Root(reader.RootHash + 1),
+            new(2, 9, 4),
+            new(1, 70_000, 4),
+            new(0, 16_000_000, 4),
+            new(0, 1, 4),
         ];
         bool[] found = new bool[names.Length];
         byte[] contents = new byte[names.Length * PageName.PageBytes];
@@ -199,11 +225,15 @@ public sealed class CheckpointRepairTests
     {
         using CheckpointReader reader = world.File.OpenReader()!;
         (TableNode? root, _) = TableReader.Read(
-            world.Disk.Open(CheckpointWorld.Path, create: false), reader.State.Superblock, corruption => Assert.Fail(corruption.ToString()));
+            world.Disk.Open(CheckpointWorld.Path, create: false),
+            reader.State.Superblock,
+            corruption => Assert.Fail(corruption.ToString())
+        );
         var found = new List<(uint, uint)>();
         foreach ((TableNode leaf, uint firstPage) in root!.Leaves())
         {
-            for (int i = leaf.NextUsed(0); i < TableNode.FanOut; i = leaf.NextUsed(i + 1)) found.Add((firstPage + (uint)i, leaf[i].Slot));
+            for (int i = leaf.NextUsed(0); i < TableNode.FanOut; i = leaf.NextUsed(i + 1))
+                found.Add((firstPage + (uint)i, leaf[i].Slot));
         }
 
         return found;

@@ -18,7 +18,8 @@ public sealed class CheckpointRetentionTests
         {
             Write(world);
             Assert.Equal((AgreedIndex, world.LastIndex), Kept(world));
-            if (i % 2 == 0) world.Reopen();
+            if (i % 2 == 0)
+                world.Reopen();
             world.File.Agreed = new LogIndex(AgreedIndex);
         }
 
@@ -72,7 +73,8 @@ public sealed class CheckpointRetentionTests
     {
         var world = new CheckpointWorld(21);
         world.File.Agreed = LogIndex.Zero;
-        for (int i = 0; i < 3; i++) Write(world);
+        for (int i = 0; i < 3; i++)
+            Write(world);
         Assert.Null(world.File.Older);
         world.ReopenFile();
         Assert.Equal((0, 3), Kept(world));
@@ -87,7 +89,8 @@ public sealed class CheckpointRetentionTests
     {
         const int Pages = 900;
         var world = new CheckpointWorld(73, residentPages: 24);
-        for (int i = 1; i < Pages; i++) world.Model.Allocate(world.Store);
+        for (int i = 1; i < Pages; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
         world.File.Agreed = new LogIndex(1);
         ChangeAll(world, Pages);
@@ -101,9 +104,7 @@ public sealed class CheckpointRetentionTests
         }
 
         Assert.Equal((1, 2), Kept(world));
-        while (world.Store.CleanUpStep())
-        {
-        }
+        while (world.Store.CleanUpStep()) { }
 
         world.Checkpoint();
         Assert.Equal((1, 4), Kept(world));
@@ -111,7 +112,8 @@ public sealed class CheckpointRetentionTests
         world.Reopen();
     }
 
-    private static (long Older, long Newest) Kept(CheckpointWorld world) => (world.File.Older?.Index.Value ?? 0, world.File.Newest!.Index.Value);
+    private static (long Older, long Newest) Kept(CheckpointWorld world) =>
+        (world.File.Older?.Index.Value ?? 0, world.File.Newest!.Index.Value);
 
     private static void ChangeAll(CheckpointWorld world, uint pages)
     {
@@ -133,7 +135,8 @@ public sealed class CheckpointRetentionTests
     private static CheckpointWorld WithUnconfirmedCheckpoint(int residentPages)
     {
         var world = new CheckpointWorld(20, residentPages: residentPages);
-        for (int i = 0; i < AgreedIndex; i++) Write(world);
+        for (int i = 0; i < AgreedIndex; i++)
+            Write(world);
         world.File.Agreed = new LogIndex(AgreedIndex);
         Write(world);
         return world;

@@ -11,7 +11,8 @@ public sealed class CheckpointSpaceTests
     public void AThousandCheckpointsOfChurnTakeBoundedSpace(int residentPages)
     {
         var world = new CheckpointWorld(21, residentPages: residentPages);
-        for (int i = 0; i < 300; i++) world.Model.Allocate(world.Store);
+        for (int i = 0; i < 300; i++)
+            world.Model.Allocate(world.Store);
         long largest = 0;
         for (int i = 0; i < 1000; i++)
         {
@@ -34,7 +35,8 @@ public sealed class CheckpointSpaceTests
     public void TheFileIsTruncatedInSmallSteps()
     {
         CheckpointWorld world = Purged(residentPages: 0);
-        for (int i = 0; i < 4; i++) world.Checkpoint();
+        for (int i = 0; i < 4; i++)
+            world.Checkpoint();
         long largestStep = 0;
         int steps = 0;
         for (bool more = true; more; steps++)
@@ -59,9 +61,7 @@ public sealed class CheckpointSpaceTests
         {
             world.Churn(5, 60);
             world.Checkpoint(between: 1);
-            while (world.File.Trim())
-            {
-            }
+            while (world.File.Trim()) { }
 
             world.Model.AssertHeldBy(world.Store);
         }
@@ -93,9 +93,7 @@ public sealed class CheckpointSpaceTests
                 {
                     world.Churn(5, 60);
                     world.Checkpoint(between: 1);
-                    while (world.File.Trim())
-                    {
-                    }
+                    while (world.File.Trim()) { }
                 }
             }
             catch (SimulatedCrashException)
@@ -129,11 +127,14 @@ public sealed class CheckpointSpaceTests
         const long LogReserve = 400 * PageStore.PageSize;
         const long CopyBytes = (Pages + (Pages / 100) + 4) * (long)PageStore.PageSize;
         var world = new CheckpointWorld(29, CheckpointWorld.Small with { LogReserveBytes = LogReserve }, residentPages: 200);
-        for (int i = 1; i < Pages; i++) world.Model.Allocate(world.Store);
-        for (int i = 0; i < 12; i++) Round(300);
+        for (int i = 1; i < Pages; i++)
+            world.Model.Allocate(world.Store);
+        for (int i = 0; i < 12; i++)
+            Round(300);
         Assert.True(world.File.FileBytes > 2 * CopyBytes, $"{world.File.FileBytes / PageStore.PageSize} slots");
         world.Disk.CapacityBytes = world.Disk.UsedBytes + (LogReserve / 4);
-        for (int i = 0; i < 4; i++) Round(30);
+        for (int i = 0; i < 4; i++)
+            Round(30);
         long tooLittleForACall = 2 * world.Options.ExtentBytes;
         Assert.InRange(world.Disk.CapacityBytes.Value - world.Disk.UsedBytes, LogReserve - tooLittleForACall, 2 * CopyBytes);
         world.Model.AssertHeldBy(world.Store);
@@ -141,23 +142,24 @@ public sealed class CheckpointSpaceTests
 
         // The file does not grow again while the disk stays nearly full.
         long slots = world.File.Slots.Slots;
-        for (int i = 0; i < 4; i++) Round(30);
+        for (int i = 0; i < 4; i++)
+            Round(30);
         Assert.InRange(world.File.Slots.Slots, Pages, slots);
         world.Reopen();
 
         void Round(int changes)
         {
-            for (int i = 0; i < changes; i++) Change();
+            for (int i = 0; i < changes; i++)
+                Change();
             using (CheckpointWriter writer = world.Begin())
             {
-                while (writer.RunOnce()) Change();
+                while (writer.RunOnce())
+                    Change();
                 Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
                 writer.Commit();
             }
 
-            while (world.File.Trim())
-            {
-            }
+            while (world.File.Trim()) { }
         }
 
         void Change()
@@ -170,13 +172,16 @@ public sealed class CheckpointSpaceTests
     private static CheckpointWorld Purged(int residentPages)
     {
         var world = new CheckpointWorld(28, residentPages: residentPages);
-        for (int i = 1; i < 900; i++) world.Model.Allocate(world.Store);
+        for (int i = 1; i < 900; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
-        for (uint page = 1; page <= 900; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 900; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         for (uint page = 2; page <= 900; page++)
         {
-            if (page % 30 != 0) world.Model.Free(world.Store, page);
+            if (page % 30 != 0)
+                world.Model.Free(world.Store, page);
         }
 
         return world;
@@ -225,11 +230,10 @@ public sealed class CheckpointSpaceTests
         world.Churn(150);
         world.Checkpoint();
         world.Disk.CapacityBytes = world.File.FileBytes;
-        for (int i = 0; i < 200; i++) world.Model.Allocate(world.Store);
+        for (int i = 0; i < 200; i++)
+            world.Model.Allocate(world.Store);
         CheckpointWriter writer = world.Begin();
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         Assert.Equal(CheckpointOutcome.DiskFull, writer.Outcome);
         Assert.False(world.Store.IsFrozen);
@@ -256,12 +260,11 @@ public sealed class CheckpointSpaceTests
             var world = new CheckpointWorld(27);
             world.Churn(100);
             world.Checkpoint();
-            for (int i = 0; i < 60; i++) world.Model.Allocate(world.Store);
+            for (int i = 0; i < 60; i++)
+                world.Model.Allocate(world.Store);
             world.Disk.FailNext(kind, nth, NoSpace);
             CheckpointWriter writer = world.Begin();
-            while (writer.RunOnce())
-            {
-            }
+            while (writer.RunOnce()) { }
 
             if (writer.Outcome == CheckpointOutcome.Ready)
             {
@@ -281,14 +284,14 @@ public sealed class CheckpointSpaceTests
     public void PreallocatedSpaceLetsTheNextCheckpointFinishOnAFullDisk()
     {
         var world = new CheckpointWorld(24);
-        for (int i = 0; i < 100; i++) world.Model.Allocate(world.Store);
+        for (int i = 0; i < 100; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
-        while (world.File.Preallocate())
-        {
-        }
+        while (world.File.Preallocate()) { }
 
         world.Disk.CapacityBytes = world.File.FileBytes;
-        for (uint page = 1; page <= 101; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 101; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         Assert.False(world.File.Preallocate());
         world.Reopen();

@@ -13,7 +13,11 @@ public sealed class CheckpointThreadTests
     public void ACheckpointIsTheStateAtItsFreezeWhateverIsAppliedMeanwhile(int residentPages)
     {
         const int Rounds = 60;
-        var world = new CheckpointWorld(41, new CheckpointOptions { SliceBytes = 4 * 4096, ExtentBytes = 1 << 20 }, residentPages);
+        var world = new CheckpointWorld(
+            41,
+            new CheckpointOptions { SliceBytes = 4 * 4096, ExtentBytes = 1 << 20 },
+            residentPages
+        );
         var reference = new CheckpointWorld(41);
         for (int i = 0; i < 600; i++)
         {
@@ -30,12 +34,12 @@ public sealed class CheckpointThreadTests
             CheckpointWriter writer = world.Begin();
             var thread = new Thread(() =>
             {
-                while (writer.RunOnce())
-                {
-                }
+                while (writer.RunOnce()) { }
 
-                if (writer.Info.Index.Value % 5 == 0) writer.Abort();
-                else writer.Commit();
+                if (writer.Info.Index.Value % 5 == 0)
+                    writer.Abort();
+                else
+                    writer.Commit();
             });
             thread.Start();
             int applied = 0;
@@ -47,7 +51,8 @@ public sealed class CheckpointThreadTests
 
             thread.Join();
             reference.Churn(applied, 700);
-            if (writer.Outcome == CheckpointOutcome.Committed) writing.Add((expected, writer.RootHash));
+            if (writer.Outcome == CheckpointOutcome.Committed)
+                writing.Add((expected, writer.RootHash));
         }
 
         Assert.Equal(Rounds - (Rounds / 5), writing.Count);
@@ -75,7 +80,8 @@ public sealed class CheckpointThreadTests
             for (int i = 0; i < 30; i++)
             {
                 bool all = reader.Read(names, found, again) == first.Length;
-                if (!all || !again.AsSpan().SequenceEqual(first)) differing++;
+                if (!all || !again.AsSpan().SequenceEqual(first))
+                    differing++;
             }
 
             reader.Dispose();

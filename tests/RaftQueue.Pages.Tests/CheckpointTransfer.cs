@@ -16,7 +16,8 @@ internal static class CheckpointTransfer
         int at = 0;
         for (int i = 0; i < count; i++)
         {
-            if (!found[i]) continue;
+            if (!found[i])
+                continue;
             Assert.True(to.Accept(names[i], contents.AsSpan(at, names[i].ContentBytes)), $"{names[i]} must be accepted");
             at += names[i].ContentBytes;
         }
@@ -25,27 +26,22 @@ internal static class CheckpointTransfer
         return count > 0;
     }
 
-    public static void SetTargetFrom(this CheckpointInstaller to, CheckpointReader from) => to.SetTarget(from.Info, from.RootHash, from.Pages);
+    public static void SetTargetFrom(this CheckpointInstaller to, CheckpointReader from) =>
+        to.SetTarget(from.Info, from.RootHash, from.Pages);
 
     public static void Verify(this CheckpointInstaller to)
     {
-        while (to.VerifyNext())
-        {
-        }
+        while (to.VerifyNext()) { }
     }
 
     public static void FetchAll(CheckpointReader from, CheckpointInstaller to)
     {
-        while (Step(from, to))
-        {
-        }
+        while (Step(from, to)) { }
     }
 
     public static CheckpointOutcome Assemble(this CheckpointInstaller to)
     {
-        while (to.AssembleNext())
-        {
-        }
+        while (to.AssembleNext()) { }
 
         return to.Outcome;
     }

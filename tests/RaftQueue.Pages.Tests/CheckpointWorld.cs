@@ -18,10 +18,21 @@ internal sealed class CheckpointWorld
         SyncBytes = 64 * 4096,
     };
 
-    public CheckpointWorld(ulong seed, CheckpointOptions? options = null, int residentPages = 0, int stepPages = 1024, bool writesAhead = false)
+    public CheckpointWorld(
+        ulong seed,
+        CheckpointOptions? options = null,
+        int residentPages = 0,
+        int stepPages = 1024,
+        bool writesAhead = false
+    )
     {
         _ahead = writesAhead ? new SplitMix64(seed + 1) : null;
-        StoreOptions = new PageStoreOptions { MaxResidentPages = residentPages, CheckReads = true, StepPages = stepPages };
+        StoreOptions = new PageStoreOptions
+        {
+            MaxResidentPages = residentPages,
+            CheckReads = true,
+            StepPages = stepPages,
+        };
         Random = new SplitMix64(seed);
         Options = options ?? Small;
         Disk = new FakeDisk(seed);
@@ -54,15 +65,16 @@ internal sealed class CheckpointWorld
     /// <summary>Gets the index of the last checkpoint whose commit returned.</summary>
     public long LastCommitted { get; private set; }
 
-    public static CheckpointInfo InfoFor(long index) => new()
-    {
-        Shard = new ShardId(3),
-        Index = new LogIndex(index),
-        Term = new Term(2),
-        TimestampMs = 1_700_000_000_000 + index,
-        StateHash = SplitMix64.Mix((ulong)index),
-        Membership = [1, 2, (byte)index],
-    };
+    public static CheckpointInfo InfoFor(long index) =>
+        new()
+        {
+            Shard = new ShardId(3),
+            Index = new LogIndex(index),
+            Term = new Term(2),
+            TimestampMs = 1_700_000_000_000 + index,
+            StateHash = SplitMix64.Mix((ulong)index),
+            Membership = [1, 2, (byte)index],
+        };
 
     public void Churn(int steps, int pages = 40)
     {
@@ -87,7 +99,8 @@ internal sealed class CheckpointWorld
     public ulong Checkpoint(int between = 0)
     {
         using CheckpointWriter writer = Begin();
-        while (writer.RunOnce()) Churn(between);
+        while (writer.RunOnce())
+            Churn(between);
 
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
         writer.Commit();
@@ -124,20 +137,25 @@ internal sealed class CheckpointWorld
     /// <summary>Randomly performs the work of the background loops that run concurrently with the apply loop.</summary>
     public void RunBackgroundWork()
     {
-        if (_ahead is null) return;
-        if (_ahead.NextBelow(3) == 0) Store.WriteNextBatch();
-        if (_ahead.NextBelow(4) == 0) Store.CollectWrittenBatches();
+        if (_ahead is null)
+            return;
+        if (_ahead.NextBelow(3) == 0)
+            Store.WriteNextBatch();
+        if (_ahead.NextBelow(4) == 0)
+            Store.CollectWrittenBatches();
     }
 
     private void Attach()
     {
-        if (_ahead is not null) Store.AttachWriter(() => { });
+        if (_ahead is not null)
+            Store.AttachWriter(() => { });
     }
 
     /// <summary>Asserts that resident pages and reserved memory are within the configured limit.</summary>
     public void AssertBounded()
     {
-        if (StoreOptions.MaxResidentPages == 0) return;
+        if (StoreOptions.MaxResidentPages == 0)
+            return;
         PageCounters counters = Store.Counters;
         Assert.InRange(counters.ResidentPages, 1, StoreOptions.MaxResidentPages);
         Assert.True(Store.ReservedBytes <= (StoreOptions.MaxResidentPages + 512) * PageStore.PageSize);

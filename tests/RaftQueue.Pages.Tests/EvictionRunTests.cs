@@ -16,7 +16,8 @@ public sealed class EvictionRunTests
         world.File.Dispose();
         CheckpointFile file = CheckpointFile.OpenOrCreate(disk, CheckpointWorld.Path, world.Options);
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = 1500 }, file);
-        for (int i = 0; i < Pages; i++) store.Allocate();
+        for (int i = 0; i < Pages; i++)
+            store.Allocate();
         long index = 0;
         long writes = 0;
         long written = 0;
@@ -24,10 +25,16 @@ public sealed class EvictionRunTests
         {
             long writesBefore = disk.Writes;
             long writtenBefore = store.Counters.EvictionWrites;
-            for (int i = 0; i < Pages / 3; i++) Change(store, world.Random);
-            if (round >= 6) (writes, written) = (writes + disk.Writes - writesBefore, written + store.Counters.EvictionWrites - writtenBefore);
+            for (int i = 0; i < Pages / 3; i++)
+                Change(store, world.Random);
+            if (round >= 6)
+                (writes, written) = (
+                    writes + disk.Writes - writesBefore,
+                    written + store.Counters.EvictionWrites - writtenBefore
+                );
             using CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(++index)));
-            while (writer.RunOnce()) Change(store, world.Random);
+            while (writer.RunOnce())
+                Change(store, world.Random);
 
             writer.Commit();
             while (file.Trim()) { }
@@ -46,18 +53,28 @@ public sealed class EvictionRunTests
         world.File.Dispose();
         CheckpointFile file = CheckpointFile.OpenOrCreate(disk, CheckpointWorld.Path, world.Options);
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = 1500 }, file);
-        for (int i = 0; i < Pages; i++) store.Allocate();
+        for (int i = 0; i < Pages; i++)
+            store.Allocate();
         var dropped = new HashSet<uint>();
         for (int round = 1; round <= 6; round++)
         {
-            for (int i = 0; i < Pages / 3; i++) Change(store, world.Random);
+            for (int i = 0; i < Pages / 3; i++)
+                Change(store, world.Random);
             using CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(round)));
             while (writer.RunOnce()) { }
             writer.Commit();
             disk.Calls.Clear();
             while (file.DropFreeSlotsFromCache()) { }
-            uint[] slots = [.. disk.Calls.Where(call => call.Advice == DiskAdvice.NotReadAgain)
-                .SelectMany(call => Enumerable.Range((int)(call.Offset / PageStore.PageSize), (int)(call.Length / PageStore.PageSize)).Select(slot => (uint)slot))];
+            uint[] slots =
+            [
+                .. disk
+                    .Calls.Where(call => call.Advice == DiskAdvice.NotReadAgain)
+                    .SelectMany(call =>
+                        Enumerable
+                            .Range((int)(call.Offset / PageStore.PageSize), (int)(call.Length / PageStore.PageSize))
+                            .Select(slot => (uint)slot)
+                    ),
+            ];
             Assert.Equal(slots.Length, slots.Distinct().Count());
             Assert.All(slots, slot => Assert.False(file.Slots.Busy.Contains(slot)));
             dropped.UnionWith(slots);
@@ -82,13 +99,16 @@ public sealed class EvictionRunTests
     public void TheApplyLoopDoesNotGrowTheFileForRuns()
     {
         var world = new CheckpointWorld(74, new CheckpointOptions { ExtentBytes = 64 * 4096 });
-        for (int i = 1; i < Pages; i++) world.Store.Allocate();
+        for (int i = 1; i < Pages; i++)
+            world.Store.Allocate();
         world.Checkpoint(); // The state is large enough that the file's bound leaves space for runs.
         SlotFile slots = world.File.Slots;
         StoreSlots store = slots.Open();
         var taken = new List<uint>();
-        while (slots.FreeSlots > 0 && slots.TryTake(store, SlotUse.Evicted, 1, out uint slot, out _)) taken.Add(slot);
-        foreach (uint slot in taken.Where(slot => slot % 2 == 0)) slots.Release(store, slot, SlotUse.Evicted);
+        while (slots.FreeSlots > 0 && slots.TryTake(store, SlotUse.Evicted, 1, out uint slot, out _))
+            taken.Add(slot);
+        foreach (uint slot in taken.Where(slot => slot % 2 == 0))
+            slots.Release(store, slot, SlotUse.Evicted);
         uint before = slots.Slots;
         Assert.True(slots.FreeSlots > 0 && slots.TryTake(store, SlotUse.Evicted, 8, out _, out int count) && count == 1);
         Assert.Equal(before, slots.Slots);
@@ -108,21 +128,31 @@ public sealed class EvictionRunTests
         const int MinSlots = 14_000; // The slots for two checkpoints, the pages being written and the evicted pages.
         const int CopySlots = Pages + (Pages / 100) + 4;
         const long LogReserve = 64 * PageStore.PageSize;
-        var world = new CheckpointWorld(73, new CheckpointOptions { ExtentBytes = 64 * 4096, LogReserveBytes = LogReserve }, residentPages: 1500);
-        if (isTight) world.Disk.CapacityBytes = (MinSlots * (long)PageStore.PageSize) + LogReserve;
-        for (int i = 1; i < Pages; i++) world.Store.Allocate();
+        var world = new CheckpointWorld(
+            73,
+            new CheckpointOptions { ExtentBytes = 64 * 4096, LogReserveBytes = LogReserve },
+            residentPages: 1500
+        );
+        if (isTight)
+            world.Disk.CapacityBytes = (MinSlots * (long)PageStore.PageSize) + LogReserve;
+        for (int i = 1; i < Pages; i++)
+            world.Store.Allocate();
         for (int round = 0; round < 12; round++)
         {
-            for (int i = 0; i < Pages / 3; i++) Change(world.Store, world.Random);
+            for (int i = 0; i < Pages / 3; i++)
+                Change(world.Store, world.Random);
             using CheckpointWriter writer = world.File.BeginWrite(world.Store.Freeze(CheckpointWorld.InfoFor(round + 1)));
-            while (writer.RunOnce()) Change(world.Store, world.Random);
+            while (writer.RunOnce())
+                Change(world.Store, world.Random);
             Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
             writer.Commit();
         }
 
         long slots = world.File.FileBytes / PageStore.PageSize;
-        if (isTight) Assert.InRange(world.Disk.CapacityBytes!.Value - world.Disk.UsedBytes, LogReserve, long.MaxValue);
-        else Assert.InRange(slots, MinSlots + 1_000, 3 * CopySlots);
+        if (isTight)
+            Assert.InRange(world.Disk.CapacityBytes!.Value - world.Disk.UsedBytes, LogReserve, long.MaxValue);
+        else
+            Assert.InRange(slots, MinSlots + 1_000, 3 * CopySlots);
         Assert.True(world.Check().IsClean);
     }
 
@@ -137,7 +167,8 @@ public sealed class EvictionRunTests
             var map = new SlotMap();
             for (uint slot = 0; slot < end; slot++)
             {
-                if (random.NextBelow(100) < fullness) map.Add(slot);
+                if (random.NextBelow(100) < fullness)
+                    map.Add(slot);
             }
 
             uint from = (uint)random.NextBelow((int)end + 70);
@@ -145,7 +176,8 @@ public sealed class EvictionRunTests
             uint? expected = null;
             for (uint first = from; expected is null && first + length <= end; first++)
             {
-                if (Enumerable.Range(0, length).All(at => !map.Contains(first + (uint)at))) expected = first;
+                if (Enumerable.Range(0, length).All(at => !map.Contains(first + (uint)at)))
+                    expected = first;
             }
 
             Assert.Equal(expected, map.TryFindAbsent(from, end, length, out uint found) ? found : null);

@@ -11,7 +11,8 @@ public sealed class EvictionTests
     {
         const int Hot = 12;
         CheckpointWorld world = Filled(51, pages: 2000, residentPages: 100);
-        for (int i = 0; i < 400; i++) TouchHot(world, Hot);
+        for (int i = 0; i < 400; i++)
+            TouchHot(world, Hot);
         long before = world.Store.Counters.ColdReads;
         for (uint page = 100; page < 2000; page++)
         {
@@ -39,7 +40,8 @@ public sealed class EvictionTests
         }
 
         Assert.InRange(world.Store.FilledBytes, 5 * ChunkPages * PageStore.PageSize, 6 * ChunkPages * PageStore.PageSize);
-        for (uint page = 1; page < 60_000; page += 7) world.Model.Read(world.Store, page);
+        for (uint page = 1; page < 60_000; page += 7)
+            world.Model.Read(world.Store, page);
         Assert.InRange(world.Store.FilledBytes, 5 * ChunkPages * PageStore.PageSize, 6 * ChunkPages * PageStore.PageSize);
     }
 
@@ -55,8 +57,10 @@ public sealed class EvictionTests
         Assert.Equal(3000, store.AllocatedPages);
         Assert.Equal(0, store.Counters.ResidentPages);
         long before = disk.ReadBytes;
-        using (store.Pin(new PageNumber(1234), PageIntent.Read)) Assert.Equal(before + PageStore.PageSize, disk.ReadBytes);
-        using (store.Pin(new PageNumber(1234), PageIntent.Write)) Assert.Equal(before + PageStore.PageSize, disk.ReadBytes);
+        using (store.Pin(new PageNumber(1234), PageIntent.Read))
+            Assert.Equal(before + PageStore.PageSize, disk.ReadBytes);
+        using (store.Pin(new PageNumber(1234), PageIntent.Write))
+            Assert.Equal(before + PageStore.PageSize, disk.ReadBytes);
         Assert.Equal(3001u, store.Allocate().Value);
     }
 
@@ -82,14 +86,17 @@ public sealed class EvictionTests
     public void CorruptionOfAnEvictedDirtyPageIsDetected()
     {
         CheckpointWorld world = Filled(54, pages: 60, residentPages: 16);
-        for (uint page = 1; page <= 60; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 60; page++)
+            world.Model.Write(world.Store, page, world.Random);
         Assert.True(world.Store.Counters.EvictionWrites > 0);
         world.Model.AssertHeldBy(world.Store);
         long slots = world.File.FileBytes / PageStore.PageSize;
-        for (long at = 2; at < slots; at++) world.Disk.FlipBit(CheckpointWorld.Path, (at * PageStore.PageSize) + 9, 1);
+        for (long at = 2; at < slots; at++)
+            world.Disk.FlipBit(CheckpointWorld.Path, (at * PageStore.PageSize) + 9, 1);
         Assert.Throws<CheckpointCorruptedException>(() =>
         {
-            for (uint page = 1; page <= 60; page++) Touch(world.Store, page);
+            for (uint page = 1; page <= 60; page++)
+                Touch(world.Store, page);
         });
     }
 
@@ -112,7 +119,8 @@ public sealed class EvictionTests
     public void ChangesDuringACheckpointAreWrittenEarlyAndMemoryStaysBounded()
     {
         CheckpointWorld world = Filled(56, pages: 400, residentPages: 64);
-        for (uint page = 1; page <= 400; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 400; page++)
+            world.Model.Write(world.Store, page, world.Random);
         ulong expected = world.Store.ComputeRootHash();
         using CheckpointWriter writer = world.Begin();
         for (int round = 0; round < 3; round++)
@@ -124,10 +132,12 @@ public sealed class EvictionTests
                 world.AssertBounded();
             }
 
-            if (writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
+            if (writer.Outcome == CheckpointOutcome.Writing)
+                writer.RunOnce();
         }
 
-        while (writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
+        while (writer.Outcome == CheckpointOutcome.Writing)
+            writer.RunOnce();
         Assert.Equal(expected, writer.RootHash);
         writer.Commit();
         world.Model.AssertHeldBy(world.Store);
@@ -147,14 +157,17 @@ public sealed class EvictionTests
         CheckpointWorld world = Filled(58, pages: 300, residentPages: 32);
         for (int round = 0; round < 40; round++)
         {
-            for (uint page = 1; page <= 300; page += 1 + (uint)(round % 7)) world.Model.Write(world.Store, page, world.Random);
+            for (uint page = 1; page <= 300; page += 1 + (uint)(round % 7))
+                world.Model.Write(world.Store, page, world.Random);
             CheckpointWriter? writer = round % 3 == 0 ? world.Begin() : null;
             writer?.RunOnce();
-            for (uint page = 2; page <= 300; page += 5) world.Model.Write(world.Store, page, world.Random);
+            for (uint page = 2; page <= 300; page += 5)
+                world.Model.Write(world.Store, page, world.Random);
             AssertHashInPlace(world.Store);
             writer?.Abort();
             AssertHashInPlace(world.Store);
-            if (round % 5 == 4) world.Checkpoint();
+            if (round % 5 == 4)
+                world.Checkpoint();
         }
 
         world.Checkpoint();
@@ -176,9 +189,12 @@ public sealed class EvictionTests
         CheckpointWorld world = Filled(57, pages: 300, residentPages: 32);
         for (int round = 0; round < 60; round++)
         {
-            for (uint page = 1; page <= 300; page++) world.Model.Write(world.Store, page, world.Random);
-            if (round % 5 == 4) world.Begin().Abort();
-            if (round % 7 == 6) world.Checkpoint();
+            for (uint page = 1; page <= 300; page++)
+                world.Model.Write(world.Store, page, world.Random);
+            if (round % 5 == 4)
+                world.Begin().Abort();
+            if (round % 7 == 6)
+                world.Checkpoint();
         }
 
         // The newest checkpoint, the older one, the evicted dirty pages, and one preallocated extent.
@@ -195,7 +211,8 @@ public sealed class EvictionTests
     public void OnAFullDiskMemoryGrowsOnlyUpToTheOvershootLimit()
     {
         CheckpointWorld world = Filled(58, pages: 100, residentPages: 32);
-        while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
+        while (world.File.Slots.FreeSlots > 0)
+            world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
         world.Disk.CapacityBytes = world.File.FileBytes;
         using PageStore store = world.File.Load(new PageStoreOptions { MaxResidentPages = 32, OvershootPages = 20 });
         uint written = 0;
@@ -215,9 +232,11 @@ public sealed class EvictionTests
     public void MemoryReturnsToItsBoundWhenSpaceIsAvailableAgain()
     {
         CheckpointWorld world = Filled(59, pages: 100, residentPages: 32);
-        while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
+        while (world.File.Slots.FreeSlots > 0)
+            world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
         world.Disk.CapacityBytes = world.File.FileBytes;
-        for (uint page = 1; page <= 80; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 80; page++)
+            world.Model.Write(world.Store, page, world.Random);
         Assert.True(world.Store.IsShortOfSpace);
         Assert.True(world.Store.Counters.ResidentPages > 32);
         world.Disk.CapacityBytes = null;
@@ -231,11 +250,13 @@ public sealed class EvictionTests
     public void OutOfSpaceIsReportedBeforeTheHardLimit()
     {
         CheckpointWorld world = Filled(60, pages: 200, residentPages: 32);
-        while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
+        while (world.File.Slots.FreeSlots > 0)
+            world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
         world.Disk.CapacityBytes = world.File.FileBytes;
         using PageStore store = world.File.Load(new PageStoreOptions { MaxResidentPages = 32, OvershootPages = 40 });
         uint page = 1;
-        for (; !store.IsOutOfSpace; page++) Touch(store, page, PageIntent.Write);
+        for (; !store.IsOutOfSpace; page++)
+            Touch(store, page, PageIntent.Write);
         Assert.InRange(store.Counters.ResidentPages, 32, 62);
         store.RetryEviction();
         Assert.True(store.IsOutOfSpace);
@@ -243,7 +264,8 @@ public sealed class EvictionTests
         world.Disk.CapacityBytes = null;
         store.RetryEviction();
         Assert.False(store.IsOutOfSpace);
-        for (; page <= 200; page++) Touch(store, page, PageIntent.Write);
+        for (; page <= 200; page++)
+            Touch(store, page, PageIntent.Write);
     }
 
     /// <summary>
@@ -254,7 +276,8 @@ public sealed class EvictionTests
     {
         CheckpointWorld world = Filled(63, pages: 100, residentPages: 16);
         PageStore old = world.Store;
-        for (uint page = 1; page <= 50; page++) world.Model.Write(old, page, world.Random);
+        for (uint page = 1; page <= 50; page++)
+            world.Model.Write(old, page, world.Random);
         CheckpointWorld sender = Filled(64, pages: 120, residentPages: 0);
         using (CheckpointReader reader = sender.File.OpenReader()!)
         using (CheckpointInstaller installer = world.File.BeginInstall(verifyOwn: false))
@@ -266,12 +289,15 @@ public sealed class EvictionTests
         }
 
         using PageStore fresh = world.File.Load(world.StoreOptions);
-        for (uint page = 1; page <= 120; page++) sender.Model.Write(fresh, page, sender.Random);
-        for (uint page = 40; page <= 100; page++) world.Model.Write(old, page, world.Random);
+        for (uint page = 1; page <= 120; page++)
+            sender.Model.Write(fresh, page, sender.Random);
+        for (uint page = 40; page <= 100; page++)
+            world.Model.Write(old, page, world.Random);
         world.Model.AssertHeldBy(old);
         sender.Model.AssertHeldBy(fresh);
         old.Dispose();
-        for (uint page = 1; page <= 120; page++) sender.Model.Write(fresh, page, sender.Random);
+        for (uint page = 1; page <= 120; page++)
+            sender.Model.Write(fresh, page, sender.Random);
         sender.Model.AssertHeldBy(fresh);
         Assert.True(world.Check().IsClean);
     }
@@ -281,15 +307,18 @@ public sealed class EvictionTests
     {
         var world = new CheckpointWorld(62);
         Assert.Throws<InvariantViolationException>(() =>
-            PageStore.Create(new PageStoreOptions { MaxResidentPages = PageStore.MinResidentPages - 1 }, world.File));
+            PageStore.Create(new PageStoreOptions { MaxResidentPages = PageStore.MinResidentPages - 1 }, world.File)
+        );
         Assert.Throws<InvariantViolationException>(() => PageStore.Create(new PageStoreOptions { MaxResidentPages = 100 }));
     }
 
     private static CheckpointWorld Filled(ulong seed, int pages, int residentPages)
     {
         var world = new CheckpointWorld(seed, residentPages: residentPages);
-        for (int i = 1; i < pages; i++) world.Model.Allocate(world.Store);
-        for (uint page = 1; page <= pages; page++) world.Model.Write(world.Store, page, world.Random);
+        for (int i = 1; i < pages; i++)
+            world.Model.Allocate(world.Store);
+        for (uint page = 1; page <= pages; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         return world;
     }
@@ -297,7 +326,8 @@ public sealed class EvictionTests
     private static void TouchHot(CheckpointWorld world, int pages)
     {
         world.Store.BeginStep();
-        for (uint page = 1; page <= pages; page++) world.Model.Read(world.Store, page);
+        for (uint page = 1; page <= pages; page++)
+            world.Model.Read(world.Store, page);
     }
 
     private static void Touch(PageStore store, uint page, PageIntent intent = PageIntent.Read)

@@ -12,10 +12,13 @@ public sealed class FailedSyncTests
     public void AfterAFailedSyncNothingIsCommitted()
     {
         var world = new CheckpointWorld(9, residentPages: 80);
-        for (int i = 1; i < 300; i++) world.Model.Allocate(world.Store);
-        for (uint page = 1; page <= 300; page++) world.Model.Write(world.Store, page, world.Random);
+        for (int i = 1; i < 300; i++)
+            world.Model.Allocate(world.Store);
+        for (uint page = 1; page <= 300; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
-        for (uint page = 1; page <= 300; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; page <= 300; page++)
+            world.Model.Write(world.Store, page, world.Random);
         Assert.True(world.File.Slots.UnsyncedBytes > 0);
         world.Disk.FailNext(DiskOperation.DataSync);
         // Simulates the eviction loop, which would then stop the node.

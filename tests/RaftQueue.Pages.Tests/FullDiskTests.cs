@@ -25,13 +25,15 @@ public sealed class FullDiskTests
         uint pages = 1;
         while (!world.File.IsLowOnSpace)
         {
-            for (int i = 0; i < 50; i++) world.Model.Allocate(world.Store);
+            for (int i = 0; i < 50; i++)
+                world.Model.Allocate(world.Store);
             pages += 50;
             Checkpoint(world, random, pages, changes: 50);
         }
 
         Assert.InRange(pages, 600u, 1_600u);
-        for (int i = 0; i < TestRuns.Times(10); i++) Checkpoint(world, random, pages, changes: (int)pages * 2);
+        for (int i = 0; i < TestRuns.Times(10); i++)
+            Checkpoint(world, random, pages, changes: (int)pages * 2);
         world.Model.AssertHeldBy(world.Store);
         Assert.True(world.Check().IsClean);
 
@@ -55,7 +57,8 @@ public sealed class FullDiskTests
         {
             while (!world.File.IsLowOnSpace)
             {
-                for (int i = 0; i < 50; i++) world.Model.Allocate(world.Store);
+                for (int i = 0; i < 50; i++)
+                    world.Model.Allocate(world.Store);
                 pages += 50;
                 Checkpoint(world, random, pages, changes: 50);
             }
@@ -66,7 +69,8 @@ public sealed class FullDiskTests
         }
 
         Assert.InRange(pages, 600u, 1_600u);
-        for (int i = 0; i < 20; i++) Checkpoint(world, random, pages, changes: (int)pages * 2);
+        for (int i = 0; i < 20; i++)
+            Checkpoint(world, random, pages, changes: (int)pages * 2);
         Assert.True(world.Check().IsClean);
     }
 
@@ -81,14 +85,16 @@ public sealed class FullDiskTests
         uint pages = 1;
         while (pages < 1_000)
         {
-            for (int i = 0; i < 50; i++) world.Model.Allocate(world.Store);
+            for (int i = 0; i < 50; i++)
+                world.Model.Allocate(world.Store);
             pages += 50;
             Checkpoint(world, random, pages, changes: 50);
         }
 
         Assert.False(world.File.IsLowOnSpace);
         world.Disk.CapacityBytes = world.Disk.UsedBytes;
-        for (int i = 0; i < 50; i++) Checkpoint(world, random, pages, changes: (int)pages / 2);
+        for (int i = 0; i < 50; i++)
+            Checkpoint(world, random, pages, changes: (int)pages / 2);
         world.Model.AssertHeldBy(world.Store);
         Assert.True(world.Check().IsClean);
     }
@@ -97,17 +103,14 @@ public sealed class FullDiskTests
     {
         Change(world, random, pages, changes);
         using CheckpointWriter writer = world.Begin();
-        for (int left = changes; writer.RunOnce(); left -= 8) Change(world, random, pages, Math.Clamp(left, 0, 8));
+        for (int left = changes; writer.RunOnce(); left -= 8)
+            Change(world, random, pages, Math.Clamp(left, 0, 8));
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
         writer.Commit();
         RunMaintenance(world);
-        while (world.File.Trim())
-        {
-        }
+        while (world.File.Trim()) { }
 
-        while (world.File.Preallocate())
-        {
-        }
+        while (world.File.Preallocate()) { }
     }
 
     private static void Change(CheckpointWorld world, SplitMix64 random, uint pages, int changes)
@@ -118,14 +121,17 @@ public sealed class FullDiskTests
             world.Model.Write(world.Store, 1 + (uint)random.NextBelow(pages), random);
             world.RunBackgroundWork();
             Assert.False(world.Store.IsOutOfSpace);
-            if (i % 16 == 0) RunMaintenance(world);
+            if (i % 16 == 0)
+                RunMaintenance(world);
         }
     }
 
     private static void RunMaintenance(CheckpointWorld world)
     {
-        if (world.File.NeedsMaintenance) world.File.Maintain();
+        if (world.File.NeedsMaintenance)
+            world.File.Maintain();
         world.Store.CleanUpStep();
-        if (world.Store.IsShortOfSpace) world.Store.RetryEviction();
+        if (world.Store.IsShortOfSpace)
+            world.Store.RetryEviction();
     }
 }

@@ -26,7 +26,8 @@ public sealed class PageStoreTests
             page.Write.Fill(0xFF);
         }
 
-        foreach (uint number in new uint[] { 650, 3, 64, 65, 128 }) store.Free(new PageNumber(number));
+        foreach (uint number in new uint[] { 650, 3, 64, 65, 128 })
+            store.Free(new PageNumber(number));
         Assert.Equal(5, store.FreePages);
         foreach (uint number in new uint[] { 3, 64, 65, 128, 650, 700 })
         {
@@ -40,8 +41,10 @@ public sealed class PageStoreTests
     public void TrailingFreePagesAreNotCountedAsHoles()
     {
         using PageStore store = PageStore.Create(Checked);
-        for (int i = 0; i < 10; i++) store.Allocate();
-        for (uint number = 2; number <= 11; number++) store.Free(new PageNumber(number));
+        for (int i = 0; i < 10; i++)
+            store.Allocate();
+        for (uint number = 2; number <= 11; number++)
+            store.Free(new PageNumber(number));
         Assert.Equal(1, store.AllocatedPages);
         Assert.Equal(0, store.FreePages);
         Assert.Equal(2u, store.Allocate().Value);
@@ -109,11 +112,13 @@ public sealed class PageStoreTests
     public void FramesOfAFinishedFreezeAreReused()
     {
         using PageStore store = PageStore.Create(Checked);
-        for (int i = 0; i < 511; i++) store.Allocate();
+        for (int i = 0; i < 511; i++)
+            store.Allocate();
         for (int round = 0; round < 20; round++)
         {
             FrozenPages frozen = store.Freeze(new CheckpointInfo());
-            for (uint page = 1; page <= 512; page++) Fill(store, new PageNumber(page), (byte)round);
+            for (uint page = 1; page <= 512; page++)
+                Fill(store, new PageNumber(page), (byte)round);
             frozen.Abort();
         }
 

@@ -16,7 +16,8 @@ public sealed class ReaderRevocationTests
         world.File.Dispose();
         using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, CheckpointWorld.Path, world.Options);
         using PageStore store = PageStore.Create(new PageStoreOptions(), file);
-        for (int i = 0; i < Pages; i++) store.Allocate();
+        for (int i = 0; i < Pages; i++)
+            store.Allocate();
         Checkpoint(file, store, 1);
         using CheckpointReader reader = file.OpenReader()!;
         Checkpoint(file, store, 2);
@@ -67,9 +68,7 @@ public sealed class ReaderRevocationTests
         }
 
         using CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(fill)));
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         writer.Commit();
     }

@@ -72,7 +72,8 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
                 continue;
             }
 
-            if (_fullBlocks[block] == 0) _fullBlocks[block] = (nint)NativeMemory.Alloc(PageStore.PageSize);
+            if (_fullBlocks[block] == 0)
+                _fullBlocks[block] = (nint)NativeMemory.Alloc(PageStore.PageSize);
             from.CopyTo(new Span<byte>((void*)_fullBlocks[block], PageStore.PageSize));
         }
 
@@ -97,7 +98,8 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public unsafe void Dispose()
     {
-        foreach (nint block in _fullBlocks) NativeMemory.Free((void*)block);
+        foreach (nint block in _fullBlocks)
+            NativeMemory.Free((void*)block);
         Array.Clear(_fullBlocks);
     }
 }

@@ -21,7 +21,8 @@ public sealed class SpaceBoundTests
     [InlineData(0)]
     public void TheFileStaysWithinThreeTimesTheState(int residentPages)
     {
-        for (ulong seed = 1; seed <= (ulong)TestRuns.Times(2); seed++) new Churn(seed, residentPages).Run(150);
+        for (ulong seed = 1; seed <= (ulong)TestRuns.Times(2); seed++)
+            new Churn(seed, residentPages).Run(150);
     }
 
     /// <summary>
@@ -70,7 +71,8 @@ public sealed class SpaceBoundTests
     public void AReaderIsRevokedWhenItsCheckpointIsDiscarded()
     {
         var world = new CheckpointWorld(71, residentPages: 24);
-        for (int i = 1; i < 900; i++) world.Model.Allocate(world.Store);
+        for (int i = 1; i < 900; i++)
+            world.Model.Allocate(world.Store);
         world.Checkpoint();
         using CheckpointReader reader = world.File.OpenReader()!;
         var names = new PageName[1];
@@ -108,7 +110,8 @@ public sealed class SpaceBoundTests
         world.Disk.CrashAtOperation = crashAt;
         try
         {
-            for (int i = 1; i < 900; i++) world.Model.Allocate(world.Store);
+            for (int i = 1; i < 900; i++)
+                world.Model.Allocate(world.Store);
             world.Checkpoint();
             ChangeAll(world);
             world.Checkpoint();
@@ -118,13 +121,13 @@ public sealed class SpaceBoundTests
             {
                 world.Store.BeginStep();
                 world.Model.Write(world.Store, page, world.Random);
-                if (page % 8 == 0 && writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
-                if (discardedAt == 0 && world.File.Older is null) discardedAt = world.Disk.Operations;
+                if (page % 8 == 0 && writer.Outcome == CheckpointOutcome.Writing)
+                    writer.RunOnce();
+                if (discardedAt == 0 && world.File.Older is null)
+                    discardedAt = world.Disk.Operations;
             }
 
-            while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce())
-            {
-            }
+            while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce()) { }
 
             writer.Abort();
         }
@@ -141,7 +144,8 @@ public sealed class SpaceBoundTests
         for (uint page = 1; page <= 900; page++)
         {
             world.Store.BeginStep();
-            if (world.Store.IsAllocated(new PageNumber(page))) world.Model.Write(world.Store, page, world.Random);
+            if (world.Store.IsAllocated(new PageNumber(page)))
+                world.Model.Write(world.Store, page, world.Random);
         }
     }
 
@@ -173,8 +177,10 @@ public sealed class SpaceBoundTests
                 AssertBounded($"seed {seed}, action {i}");
             }
 
-            foreach ((uint page, int changes) in _changes) AssertHolds(page, changes);
-            foreach (CheckpointReader reader in _readers) reader.Dispose();
+            foreach ((uint page, int changes) in _changes)
+                AssertHolds(page, changes);
+            foreach (CheckpointReader reader in _readers)
+                reader.Dispose();
             _writer?.Dispose();
             Assert.True(_world.Check().IsClean);
         }
@@ -187,16 +193,20 @@ public sealed class SpaceBoundTests
                     Grow((int)Math.Min(600, MaxPages - _pages.Count));
                     break;
                 case 1 when _random.NextBelow(3) == 0:
-                    while (_pages.Count > 60) Free((int)_random.NextBelow(_pages.Count));
+                    while (_pages.Count > 60)
+                        Free((int)_random.NextBelow(_pages.Count));
                     break;
                 case < 4:
-                    foreach (uint page in _pages) Write(page);
+                    foreach (uint page in _pages)
+                        Write(page);
                     break;
                 case < 7:
-                    for (int i = 0; i < 300 && _pages.Count > 0; i++) Write(_pages[(int)_random.NextBelow(_pages.Count)]);
+                    for (int i = 0; i < 300 && _pages.Count > 0; i++)
+                        Write(_pages[(int)_random.NextBelow(_pages.Count)]);
                     break;
                 case 7 when _readers.Count < 4:
-                    if (_world.File.OpenReader() is { } reader) _readers.Add(reader);
+                    if (_world.File.OpenReader() is { } reader)
+                        _readers.Add(reader);
                     break;
                 case 8 when _readers.Count > 0:
                     _readers[0].Dispose();
@@ -207,11 +217,13 @@ public sealed class SpaceBoundTests
                     break;
                 case < 13:
                     Begin();
-                    for (int i = 0; i < 10 && _writer!.Outcome == CheckpointOutcome.Writing; i++) _writer.RunOnce();
+                    for (int i = 0; i < 10 && _writer!.Outcome == CheckpointOutcome.Writing; i++)
+                        _writer.RunOnce();
                     break;
                 default:
                     Begin();
-                    while (_writer!.Outcome == CheckpointOutcome.Writing) _writer.RunOnce();
+                    while (_writer!.Outcome == CheckpointOutcome.Writing)
+                        _writer.RunOnce();
                     End(commits: true);
                     break;
             }
@@ -219,7 +231,8 @@ public sealed class SpaceBoundTests
 
         private void Begin()
         {
-            if (_writer is not null) return;
+            if (_writer is not null)
+                return;
             _frozenPages = _world.Store.AllocatedPages;
             _writer = _world.File.BeginWrite(_world.Store.Freeze(CheckpointWorld.InfoFor(++_index)));
         }
@@ -231,14 +244,11 @@ public sealed class SpaceBoundTests
                 _writer!.Commit();
                 _recentSizes.Enqueue(Math.Max(_frozenPages, _largest));
                 _largest = 0;
-                if (_recentSizes.Count > RecentCheckpoints) _recentSizes.Dequeue();
-                while (_world.File.Trim())
-                {
-                }
+                if (_recentSizes.Count > RecentCheckpoints)
+                    _recentSizes.Dequeue();
+                while (_world.File.Trim()) { }
 
-                while (_world.File.Preallocate())
-                {
-                }
+                while (_world.File.Preallocate()) { }
             }
 
             _writer!.Dispose();
@@ -248,11 +258,15 @@ public sealed class SpaceBoundTests
         private void AssertBounded(string where)
         {
             long largest = Math.Max(_largest, _recentSizes.Count > 0 ? _recentSizes.Max() : 0);
-            if (_writer is not null) largest = Math.Max(largest, _frozenPages);
+            if (_writer is not null)
+                largest = Math.Max(largest, _frozenPages);
             long withTable = largest + (largest / 100) + 4;
             long slack = SlackExtents * (_world.Options.ExtentBytes / PageStore.PageSize);
             long slots = _world.File.FileBytes / PageStore.PageSize;
-            Assert.True(slots <= Superblock.SlotCount + (3 * withTable) + slack, $"{where}: {slots} slots for states of at most {largest} pages");
+            Assert.True(
+                slots <= Superblock.SlotCount + (3 * withTable) + slack,
+                $"{where}: {slots} slots for states of at most {largest} pages"
+            );
         }
 
         private void Grow(int pages)

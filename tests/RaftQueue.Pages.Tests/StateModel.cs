@@ -13,7 +13,8 @@ internal sealed class StateModel
     public StateModel Clone()
     {
         var copy = new StateModel();
-        foreach ((uint page, byte[] bytes) in _pages) copy._pages[page] = bytes;
+        foreach ((uint page, byte[] bytes) in _pages)
+            copy._pages[page] = bytes;
         return copy;
     }
 
@@ -24,11 +25,16 @@ internal sealed class StateModel
     public void Step(PageStore store, IRandomSource random, int pages)
     {
         long kind = random.NextBelow(12);
-        if (kind % 2 == 0) store.BeginStep();
-        if (kind < 3 && _pages.Count < pages) Allocate(store);
-        else if (kind < 4 && _pages.Count > 1) Free(store, Pick(random, from: 1));
-        else if (kind < 10) Write(store, Pick(random, from: 0), random);
-        else Read(store, Pick(random, from: 0));
+        if (kind % 2 == 0)
+            store.BeginStep();
+        if (kind < 3 && _pages.Count < pages)
+            Allocate(store);
+        else if (kind < 4 && _pages.Count > 1)
+            Free(store, Pick(random, from: 1));
+        else if (kind < 10)
+            Write(store, Pick(random, from: 0), random);
+        else
+            Read(store, Pick(random, from: 0));
     }
 
     public void Read(PageStore store, uint page)
@@ -39,7 +45,8 @@ internal sealed class StateModel
 
     public void Allocate(PageStore store)
     {
-        while (_pages.ContainsKey(_lowestFree)) _lowestFree++;
+        while (_pages.ContainsKey(_lowestFree))
+            _lowestFree++;
         Assert.Equal(_lowestFree, store.Allocate().Value);
         _pages.Add(_lowestFree, new byte[PageStore.PageSize]);
     }

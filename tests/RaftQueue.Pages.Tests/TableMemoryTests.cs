@@ -24,28 +24,24 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
         using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, "/checkpoint", new CheckpointOptions());
         long table = (long)Pages * PageStore.TableBytesPerPage / PageStore.PageSize;
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = (int)table + Resident }, file);
-        for (int i = 1; i < Pages; i++) store.Allocate();
+        for (int i = 1; i < Pages; i++)
+            store.Allocate();
         ChangeAll(store, 1);
         using (CheckpointWriter first = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(1))))
         {
-            while (first.RunOnce())
-            {
-            }
+            while (first.RunOnce()) { }
 
             first.Commit();
         }
 
-        while (store.CleanUpStep())
-        {
-        }
+        while (store.CleanUpStep()) { }
 
         ChangeAll(store, 2);
-        for (uint page = 40; page < Pages; page += 250) Change(store, page, 3); // These pages stay resident.
+        for (uint page = 40; page < Pages; page += 250)
+            Change(store, page, 3); // These pages stay resident.
         using CheckpointWriter writer = file.BeginWrite(store.Freeze(CheckpointWorld.InfoFor(2)));
         ChangeAll(store, 4);
-        while (writer.RunOnce())
-        {
-        }
+        while (writer.RunOnce()) { }
 
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
         long entries = (Pages + 72L) * sizeof(ulong); // The capacity of the entry array, which is off the managed heap.
@@ -56,7 +52,8 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
 
     private static void ChangeAll(PageStore store, uint value)
     {
-        for (uint page = 1; page <= Pages; page++) Change(store, page, value);
+        for (uint page = 1; page <= Pages; page++)
+            Change(store, page, value);
     }
 
     private static void Change(PageStore store, uint page, uint value)

@@ -25,7 +25,8 @@ public sealed class WriteAheadTests
                 world.Model.Write(world.Store, page, world.Random);
                 world.Disk.OnOperation = null;
                 world.AssertBounded();
-                while (wakes.TryDequeue(out _)) world.Store.WriteNextBatch();
+                while (wakes.TryDequeue(out _))
+                    world.Store.WriteNextBatch();
             }
 
             writes = world.Store.Counters.EvictionWrites;
@@ -70,17 +71,19 @@ public sealed class WriteAheadTests
 
         for (uint page = 2; page <= Resident; page++)
         {
-            if (change > 0) world.Model.Free(world.Store, page);
-            if (change == 2) world.Model.Allocate(world.Store);
-            if (change != 1) world.Model.Write(world.Store, page, world.Random);
+            if (change > 0)
+                world.Model.Free(world.Store, page);
+            if (change == 2)
+                world.Model.Allocate(world.Store);
+            if (change != 1)
+                world.Model.Write(world.Store, page, world.Random);
         }
 
-        while (world.Store.WriteNextBatch())
-        {
-        }
+        while (world.Store.WriteNextBatch()) { }
 
         Assert.False(world.Store.CollectWrittenBatches());
-        for (int round = 0; round < 3; round++) world.Model.AssertHeldBy(world.Store);
+        for (int round = 0; round < 3; round++)
+            world.Model.AssertHeldBy(world.Store);
         Assert.Equal(world.Store.ComputeRootHash(), world.Checkpoint());
         world.Reopen();
         Assert.Equal(0, world.File.Slots.EvictedSlots);
@@ -102,19 +105,21 @@ public sealed class WriteAheadTests
         {
             world.Store.BeginStep();
             world.Model.Write(world.Store, page, world.Random);
-            if (wakes.Count > 3) world.Store.WriteNextBatch();
+            if (wakes.Count > 3)
+                world.Store.WriteNextBatch();
         }
 
         ulong expected = world.Store.ComputeRootHash();
         CheckpointWriter writer = world.Begin();
-        for (uint page = 1; changesAfter && page <= Pages; page++) world.Model.Write(world.Store, page, world.Random);
-        while (world.Store.WriteNextBatch())
-        {
-        }
+        for (uint page = 1; changesAfter && page <= Pages; page++)
+            world.Model.Write(world.Store, page, world.Random);
+        while (world.Store.WriteNextBatch()) { }
 
-        if (aborts) writer.Abort();
+        if (aborts)
+            writer.Abort();
         world.Store.CollectWrittenBatches();
-        while (writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
+        while (writer.Outcome == CheckpointOutcome.Writing)
+            writer.RunOnce();
         if (!aborts)
         {
             Assert.Equal(expected, writer.RootHash);
@@ -132,12 +137,14 @@ public sealed class WriteAheadTests
     public void TheApplyLoopDetectsAFullDiskAndRecoversFromIt()
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(75);
-        while (world.File.Slots.FreeSlots > 0) world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
+        while (world.File.Slots.FreeSlots > 0)
+            world.File.Slots.TryTake(null, SlotUse.Checkpoint, 64, out _, out _);
         world.Disk.CapacityBytes = world.File.FileBytes;
         for (uint page = 1; page <= Resident + 20; page++)
         {
             world.Model.Write(world.Store, page, world.Random);
-            while (wakes.TryDequeue(out _)) world.Store.WriteNextBatch();
+            while (wakes.TryDequeue(out _))
+                world.Store.WriteNextBatch();
         }
 
         Assert.True(world.Store.IsShortOfSpace);
@@ -152,7 +159,8 @@ public sealed class WriteAheadTests
     public void NothingIsWrittenForAStoreThatIsClosed()
     {
         (CheckpointWorld world, Queue<int> wakes) = Filled(76);
-        for (uint page = 1; wakes.Count < 3; page++) world.Model.Write(world.Store, page, world.Random);
+        for (uint page = 1; wakes.Count < 3; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Store.Dispose();
         world.Disk.OnOperation = (kind, _) => Assert.NotEqual(DiskOperation.Write, kind);
         Assert.False(world.Store.WriteNextBatch());
@@ -162,8 +170,10 @@ public sealed class WriteAheadTests
     private static (CheckpointWorld World, Queue<int> Wakes) Filled(ulong seed)
     {
         var world = new CheckpointWorld(seed, residentPages: Resident);
-        for (int i = 1; i < Pages; i++) world.Model.Allocate(world.Store);
-        for (uint page = 1; page <= Pages; page++) world.Model.Write(world.Store, page, world.Random);
+        for (int i = 1; i < Pages; i++)
+            world.Model.Allocate(world.Store);
+        for (uint page = 1; page <= Pages; page++)
+            world.Model.Write(world.Store, page, world.Random);
         world.Checkpoint();
         var wakes = new Queue<int>();
         world.Store.AttachWriter(() => wakes.Enqueue(0));

@@ -28,7 +28,8 @@ public sealed class EntryFormatTests
         for (int bit = 0; bit < entry.Length * 8; bit++)
         {
             entry[bit / 8] ^= (byte)(1 << (bit % 8));
-            bool intact = EntryHeader.TryRead(entry, out EntryHeader header)
+            bool intact =
+                EntryHeader.TryRead(entry, out EntryHeader header)
                 && header.Length == entry.Length - EntryHeader.Size
                 && EntryHeader.HasValidChecksum(entry);
             Assert.False(intact, $"bit {bit}");
@@ -55,7 +56,16 @@ public sealed class EntryFormatTests
         int at = EntryHeader.Size;
         at += first.Write(entry.AsSpan(at));
         second.Write(entry.AsSpan(at));
-        header = new EntryHeader(EntryHeader.CurrentFormat, 1, new ShardId(3), 2, new Term(4), new LogIndex(8), 1_700_000_000_000, length);
+        header = new EntryHeader(
+            EntryHeader.CurrentFormat,
+            1,
+            new ShardId(3),
+            2,
+            new Term(4),
+            new LogIndex(8),
+            1_700_000_000_000,
+            length
+        );
         header.Seal(entry);
         return entry;
     }

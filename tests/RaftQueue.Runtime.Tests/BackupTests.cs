@@ -17,14 +17,18 @@ public sealed class BackupTests
     public void ARestoredClusterHasEverythingThatWasAcknowledged()
     {
         using SimulatedCluster old = Started(71);
-        List<CommandOutcome> confirmed = [.. s_queues.SelectMany(queue => Enumerable.Range(0, 40).Select(i => old.Enqueue(old[1], queue, $"{i}")))];
+        List<CommandOutcome> confirmed =
+        [
+            .. s_queues.SelectMany(queue => Enumerable.Range(0, 40).Select(i => old.Enqueue(old[1], queue, $"{i}"))),
+        ];
         old.Await(old.LeaseAsync(old[2], "a", 5, 0), "leases");
         Task[] meanwhile = [.. Enumerable.Range(0, 40).Select(i => old.EnqueueAsync(old[3], "b", $"{i}").AsTask())];
         byte[] backup = BackUp(old, old[2]);
         Assert.Contains(meanwhile, task => task.IsCompleted);
 
         using var fresh = new SimulatedCluster(3, Shards, 72);
-        foreach (SimulatedNode node in fresh.Nodes) Restore(fresh, node, backup);
+        foreach (SimulatedNode node in fresh.Nodes)
+            Restore(fresh, node, backup);
         fresh.StartAll();
         for (int shard = 0; shard < Shards; shard++)
         {
@@ -33,7 +37,8 @@ public sealed class BackupTests
         }
 
         fresh.RunFor(5_000); // The nodes compare their states.
-        foreach (CommandOutcome outcome in confirmed) Assert.NotNull(JobIn(fresh[1], outcome.Shard, IdOf(outcome)));
+        foreach (CommandOutcome outcome in confirmed)
+            Assert.NotNull(JobIn(fresh[1], outcome.Shard, IdOf(outcome)));
         Assert.All(fresh[1].Node!.Status().Shards, shard => Assert.True(shard.AppliedIndex.Value > 1L << 40));
         fresh.Enqueue(fresh[2], "a", "1");
 
@@ -42,7 +47,12 @@ public sealed class BackupTests
         fresh.Wipe(fresh[3]);
         fresh.Start(fresh[3]);
         fresh.Enqueue(fresh[1], "a", "1");
-        fresh.RunUntil(() => JobIn(fresh[3], confirmed[0].Shard, IdOf(confirmed[0])) is not null, "the wiped node has the state", 60_000, 10);
+        fresh.RunUntil(
+            () => JobIn(fresh[3], confirmed[0].Shard, IdOf(confirmed[0])) is not null,
+            "the wiped node has the state",
+            60_000,
+            10
+        );
         fresh.AwaitSameState();
     }
 
@@ -78,12 +88,20 @@ public sealed class BackupTests
         using SimulatedCluster cluster = Started(84);
         foreach (bool isOneDown in new[] { false, true })
         {
-            if (isOneDown) cluster.Crash(cluster[3], CrashMode.ProcessDeath);
+            if (isOneDown)
+                cluster.Crash(cluster[3], CrashMode.ProcessDeath);
             cluster.Enqueue(cluster[2], "a", "1");
             LogIndex index = cluster.Await(cluster[2].Node!.RequestCheckpointAsync(default), "a checkpoint is requested").Index;
-            Assert.False(cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "an answer"));
-            cluster.RunUntil(() => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"), "all nodes have written the checkpoint");
-            Assert.All(cluster.Nodes.Where(node => node.IsRunning), node => Assert.True(node.Node!.Parts.Files[default].Newest!.Index >= index));
+            Assert.False(
+                cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "an answer")
+            );
+            cluster.RunUntil(
+                () => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"),
+                "all nodes have written the checkpoint"
+            );
+            Assert.All(cluster.Nodes.Where(node => node.IsRunning), node =>
+                Assert.True(node.Node!.Parts.Files[default].Newest!.Index >= index)
+            );
         }
     }
 
@@ -98,16 +116,22 @@ public sealed class BackupTests
         byte[] backup = BackUp(old, old[1]);
 
         using var fresh = new SimulatedCluster(3, Shards, 81);
-        foreach (SimulatedNode node in fresh.Nodes) Restore(fresh, node, backup);
+        foreach (SimulatedNode node in fresh.Nodes)
+            Restore(fresh, node, backup);
         fresh.StartAll();
-        fresh.RunUntil(() => fresh[1].Node!.Parts.Replica.Shards.All(shard => shard.Raft.Membership is not null), "one node knows all members");
+        fresh.RunUntil(
+            () => fresh[1].Node!.Parts.Replica.Shards.All(shard => shard.Raft.Membership is not null),
+            "one node knows all members"
+        );
         fresh.Crash(fresh[3], CrashMode.ProcessDeath);
-        for (int shard = 0; shard < Shards; shard++) fresh[3].Disk.Delete($"/data/shard-{shard}/bootstrap");
+        for (int shard = 0; shard < Shards; shard++)
+            fresh[3].Disk.Delete($"/data/shard-{shard}/bootstrap");
         fresh.AwaitLeader();
         fresh.Enqueue(fresh[1], "a", "2");
         fresh.Start(fresh[3]);
         AwaitVoter(fresh, fresh[3]);
-        for (int shard = 0; shard < Shards; shard++) fresh.AwaitSameState(shard);
+        for (int shard = 0; shard < Shards; shard++)
+            fresh.AwaitSameState(shard);
     }
 
     [Fact]
@@ -121,12 +145,17 @@ public sealed class BackupTests
         FakeDisk disk = fresh[1].Disk;
         disk.OnOperation = (_, path) =>
         {
-            if (path.Contains("shard-1", StringComparison.Ordinal)) disk.CrashAtOperation ??= disk.Operations + 1;
+            if (path.Contains("shard-1", StringComparison.Ordinal))
+                disk.CrashAtOperation ??= disk.Operations + 1;
         };
         Assert.Throws<SimulatedCrashException>(() => Restore(fresh, fresh[1], backup));
         disk.OnOperation = null;
         disk.Crash(CrashMode.ProcessDeath);
-        Assert.Contains("'raftqueue restore' was interrupted", Assert.Throws<NodeStartException>(() => fresh.Start(fresh[1])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "'raftqueue restore' was interrupted",
+            Assert.Throws<NodeStartException>(() => fresh.Start(fresh[1])).Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -138,7 +167,8 @@ public sealed class BackupTests
         using SimulatedCluster cluster = Started(75);
         cluster.Enqueue(cluster[1], "a", "1");
         byte[] own = BackUp(cluster, cluster[1]);
-        for (int i = 0; i < 20; i++) cluster.Enqueue(cluster[1], "a", "2");
+        for (int i = 0; i < 20; i++)
+            cluster.Enqueue(cluster[1], "a", "2");
         WipeAndRestore(cluster, cluster[3], own);
         // The node discards the backup by itself and restarts empty.
         Assert.Throws<StateDivergedException>(() => AwaitVoter(cluster, cluster[3]));
@@ -163,7 +193,8 @@ public sealed class BackupTests
             other.Start(leader);
         }
 
-        for (int i = 0; i < 200; i++) other.Enqueue(other[1], "a", "3");
+        for (int i = 0; i < 200; i++)
+            other.Enqueue(other[1], "a", "3");
         byte[] foreign = BackUp(other, other[1]);
 
         using SimulatedCluster cluster = Started(77);
@@ -171,7 +202,8 @@ public sealed class BackupTests
         cluster.NodeFailed = (node, exception) =>
         {
             // The node restarts with the other nodes' state.
-            if (node != victim || exception is not StateDivergedException) return false;
+            if (node != victim || exception is not StateDivergedException)
+                return false;
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
         };
@@ -180,9 +212,12 @@ public sealed class BackupTests
         cluster.RunFor(10_000);
         Assert.False(IsVoter(cluster, victim));
 
-        for (int i = 0; i < 300; i++) cluster.Enqueue(cluster[1], "a", "4");
-        for (int i = 0; i < 3; i++) WriteCheckpoints(cluster, cluster[1]);
-        if (!victim.IsRunning) cluster.Start(victim);
+        for (int i = 0; i < 300; i++)
+            cluster.Enqueue(cluster[1], "a", "4");
+        for (int i = 0; i < 3; i++)
+            WriteCheckpoints(cluster, cluster[1]);
+        if (!victim.IsRunning)
+            cluster.Start(victim);
         AwaitVoter(cluster, victim);
         cluster.AwaitSameState();
     }
@@ -193,7 +228,8 @@ public sealed class BackupTests
         using SimulatedCluster old = Started(79);
         old.Enqueue(old[1], "a", "1");
         byte[] backup = BackUp(old, old[1]);
-        using (var intact = new BackupFile(new MemoryStream(backup), "x")) Assert.Equal((Shards, "test"), (intact.Shards, intact.ClusterId));
+        using (var intact = new BackupFile(new MemoryStream(backup), "x"))
+            Assert.Equal((Shards, "test"), (intact.Shards, intact.ClusterId));
         Assert.Equal("'x' is incomplete: it ends after 5000 bytes. Use another backup.", RejectionMessage(backup[..5000]));
         Assert.Contains("'x' is incomplete", RejectionMessage(backup[..^1]), StringComparison.Ordinal);
         Assert.Contains("'x' is incomplete", RejectionMessage(backup[..^16]), StringComparison.Ordinal);
@@ -208,13 +244,15 @@ public sealed class BackupTests
         }
     }
 
-    private static string RejectionMessage(byte[] content) => Assert.Throws<BackupCorruptException>(() => new BackupFile(new MemoryStream(content), "x")).Message;
+    private static string RejectionMessage(byte[] content) =>
+        Assert.Throws<BackupCorruptException>(() => new BackupFile(new MemoryStream(content), "x")).Message;
 
     private static SimulatedCluster Started(ulong seed)
     {
         var cluster = new SimulatedCluster(3, Shards, seed);
         cluster.StartAll();
-        for (int shard = 0; shard < Shards; shard++) cluster.AwaitLeader(shard);
+        for (int shard = 0; shard < Shards; shard++)
+            cluster.AwaitLeader(shard);
         return cluster;
     }
 
@@ -238,7 +276,8 @@ public sealed class BackupTests
                     cluster.RunFor(500);
                     return node.Node!.Parts.Files[id].Newest?.Index >= index;
                 },
-                "a checkpoint is written");
+                "a checkpoint is written"
+            );
         }
     }
 
@@ -259,7 +298,9 @@ public sealed class BackupTests
     private static bool IsVoter(SimulatedCluster cluster, SimulatedNode node)
     {
         Consensus.MembershipRecord? membership = cluster.Leader()?.Node!.Parts.Replica.Shard(default).Raft.Membership;
-        return membership is { IsJoint: false } && membership.IsVoter(node.Id) && membership.Contains(node.Id, node.Node!.Parts.Shared.Incarnation);
+        return membership is { IsJoint: false }
+            && membership.IsVoter(node.Id)
+            && membership.Contains(node.Id, node.Node!.Parts.Shared.Incarnation);
     }
 
     private static JobId IdOf(in CommandOutcome enqueued)
@@ -273,7 +314,8 @@ public sealed class BackupTests
     private static string? JobIn(SimulatedNode node, ShardId shard, JobId id)
     {
         using var buffer = new PooledBuffer();
-        bool isThere = node.Node!.Parts.Applies[shard.Value].Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer));
+        bool isThere = node.Node!.Parts.Applies[shard.Value]
+            .Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer));
         return isThere ? Convert.ToHexString(buffer.WrittenSpan) : null;
     }
 }

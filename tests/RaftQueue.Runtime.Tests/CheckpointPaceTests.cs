@@ -24,11 +24,22 @@ public sealed class CheckpointPaceTests
 
     /// <summary>A node that restarts soon afterwards then has little log to replay.</summary>
     [Fact]
-    public void TheWriterDoesNotPauseWhileTheLogIsIdle() => Assert.True(MeasureWriterPauses(isBusy: false).Length <= 1, "the writer may pause only once, until it has seen that the log is idle");
+    public void TheWriterDoesNotPauseWhileTheLogIsIdle() =>
+        Assert.True(
+            MeasureWriterPauses(isBusy: false).Length <= 1,
+            "the writer may pause only once, until it has seen that the log is idle"
+        );
 
     private static long[] MeasureWriterPauses(bool isBusy)
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 97, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20, ResidentPagesPerShard = 0 });
+        var cluster = new SimulatedCluster(3, 1, seed: 97, options =>
+            options with
+            {
+                CheckpointLogMiB = 1,
+                WalSegmentBytes = 16 << 20,
+                ResidentPagesPerShard = 0,
+            }
+        );
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
@@ -36,11 +47,13 @@ public sealed class CheckpointPaceTests
         var requests = new List<Task<CommandOutcome>>();
         follower.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         string big = $"\"{new string('x', 300_000)}\"";
-        for (int i = 0; i < 10; i++) cluster.Enqueue(leader, "work", big);
+        for (int i = 0; i < 10; i++)
+            cluster.Enqueue(leader, "work", big);
         cluster.RunFor(1_000);
         follower.Disk.OnOperation = (operation, path) =>
         {
-            if (operation != DiskOperation.Write || !path.EndsWith("/checkpoint", StringComparison.Ordinal)) return;
+            if (operation != DiskOperation.Write || !path.EndsWith("/checkpoint", StringComparison.Ordinal))
+                return;
             long began = cluster.Clock.MonotonicMicroseconds;
             cluster.Clock.AdvanceTo(began + WriteMicroseconds);
             writes.Add((began, began + WriteMicroseconds));
@@ -49,12 +62,14 @@ public sealed class CheckpointPaceTests
         cluster.RunUntil(
             () =>
             {
-                if (isBusy) requests.Add(cluster.EnqueueAsync(leader, "work", "1").AsTask());
+                if (isBusy)
+                    requests.Add(cluster.EnqueueAsync(leader, "work", "1").AsTask());
                 return follower.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero;
             },
             "a checkpoint is written",
             10_000,
-            1);
+            1
+        );
         return [.. writes.Zip(writes.Skip(1), (one, next) => next.Began - one.Ended).Where(pause => pause > 0)];
     }
 
@@ -65,14 +80,21 @@ public sealed class CheckpointPaceTests
     [Fact]
     public void ACheckpointIsCommittedOnlyWhenTheLocalLogReachesIt()
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 99, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20 });
+        var cluster = new SimulatedCluster(3, 1, seed: 99, options =>
+            options with
+            {
+                CheckpointLogMiB = 1,
+                WalSegmentBytes = 16 << 20,
+            }
+        );
         cluster.StartAll();
         SimulatedNode follower = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         NodeParts parts = follower.Node!.Parts;
         var shard = new ShardId(0);
         follower.Loops!.Hold("log", long.MaxValue);
         string big = $"\"{new string('x', 300_000)}\"";
-        for (int i = 0; i < 6; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", big);
+        for (int i = 0; i < 6; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "work", big);
         cluster.RunUntil(() => parts.Applies[0].Link.CheckpointIndex > LogIndex.Zero, "a checkpoint position is applied");
         cluster.RunFor(2_000);
         LogIndex position = parts.Applies[0].Link.CheckpointIndex;
@@ -90,21 +112,34 @@ public sealed class CheckpointPaceTests
     [Fact]
     public void ASkippedPositionIsMadeUpForWithoutNewWork()
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 100, options => options with { CheckpointLogMiB = 1, WalSegmentBytes = 16 << 20 });
+        var cluster = new SimulatedCluster(3, 1, seed: 100, options =>
+            options with
+            {
+                CheckpointLogMiB = 1,
+                WalSegmentBytes = 16 << 20,
+            }
+        );
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         string big = $"\"{new string('x', 300_000)}\"";
-        for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
+        for (int i = 0; i < 6; i++)
+            cluster.Enqueue(leader, "work", big);
         cluster.RunUntil(() => link.CheckpointIndex > LogIndex.Zero, "a checkpoint is started");
         LogIndex begun = link.CheckpointIndex;
-        for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
+        for (int i = 0; i < 6; i++)
+            cluster.Enqueue(leader, "work", big);
         LogIndex last = leader.Node.Status().Shards[0].LastIndex;
         cluster.RunUntil(() => link.CheckpointIndex > begun, "the next position is skipped");
         cluster.RunFor(100);
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("checkpoint", 0);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index >= last), "everything is in a checkpoint");
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Hold("checkpoint", 0);
+        cluster.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index >= last),
+            "everything is in a checkpoint"
+        );
     }
 
     /// <summary>Work that a restart would have to replay triggers a checkpoint, even if it produced little log.</summary>
@@ -142,7 +177,10 @@ public sealed class CheckpointPaceTests
         cluster.Enqueue(leader, "work", "1");
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
         leader.Node.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero), "all nodes have a checkpoint");
+        cluster.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index > LogIndex.Zero),
+            "all nodes have a checkpoint"
+        );
         LogIndex last = link.CheckpointIndex;
         link.CheckpointWritten(last, 4_000_000, 0, 0);
         link.AppliedMicroseconds = workMicroseconds;
@@ -160,11 +198,18 @@ public sealed class CheckpointPaceTests
     [InlineData(true)]
     public void AfterAPurgeTheFileShrinksInAnIdleCluster(bool oneIsDown)
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 105, options => options with { CheckpointLogMiB = 1024, WalSegmentBytes = 64 << 20 });
+        var cluster = new SimulatedCluster(3, 1, seed: 105, options =>
+            options with
+            {
+                CheckpointLogMiB = 1024,
+                WalSegmentBytes = 64 << 20,
+            }
+        );
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         string big = $"\"{new string('x', 300_000)}\"";
-        for (int i = 0; i < 320; i++) cluster.Enqueue(leader, "work", big);
+        for (int i = 0; i < 320; i++)
+            cluster.Enqueue(leader, "work", big);
         leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         cluster.RunFor(10_000);
         Assert.All(cluster.Nodes, node => Assert.True(IsLong(node)));
@@ -174,7 +219,11 @@ public sealed class CheckpointPaceTests
         {
             cluster.RunFor(100);
             cluster.Crash(away, CrashMode.ProcessDeath);
-            cluster.RunUntil(() => !cluster.Nodes.Exists(node => node != away && IsLong(node)), "the other nodes' files have shrunk", 120_000);
+            cluster.RunUntil(
+                () => !cluster.Nodes.Exists(node => node != away && IsLong(node)),
+                "the other nodes' files have shrunk",
+                120_000
+            );
             cluster.RunFor(60_000);
             cluster.Start(away);
             cluster.RunFor(1_000);
@@ -186,7 +235,8 @@ public sealed class CheckpointPaceTests
         static bool IsLong(SimulatedNode node)
         {
             ShardStatus shard = node.Node!.Status().Shards[0];
-            return shard.Checkpoint.FileBytes > (64 << 20) + (3 * 4096 * shard.Pages.AllocatedPages) || shard.Pages.AllocatedPages > 1_000;
+            return shard.Checkpoint.FileBytes > (64 << 20) + (3 * 4096 * shard.Pages.AllocatedPages)
+                || shard.Pages.AllocatedPages > 1_000;
         }
     }
 
@@ -203,7 +253,8 @@ public sealed class CheckpointPaceTests
         follower.Loops!.Hold("checkpoint", ManualLoopHost.Forever);
         cluster.Enqueue(leader, "work", "1");
         leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
-        for (int i = 0; i < 400; i++) cluster.Enqueue(leader, "work", "1");
+        for (int i = 0; i < 400; i++)
+            cluster.Enqueue(leader, "work", "1");
         LogIndex passed = leader.Node.Parts.Applies[0].Link.CheckpointIndex;
         Assert.True(passed > LogIndex.Zero);
         cluster.Crash(follower, CrashMode.ProcessDeath);
@@ -219,11 +270,19 @@ public sealed class CheckpointPaceTests
     [Fact]
     public void TheNextPositionWaitsForAVoterThatWritesMoreSlowly()
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 102, options => options with { CheckpointLogMiB = 64, WalSegmentBytes = 16 << 20, ResidentPagesPerShard = 0 });
+        var cluster = new SimulatedCluster(3, 1, seed: 102, options =>
+            options with
+            {
+                CheckpointLogMiB = 64,
+                WalSegmentBytes = 16 << 20,
+                ResidentPagesPerShard = 0,
+            }
+        );
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode slow = cluster.Nodes.Find(node => node != leader)!;
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow("checkpoint", node == slow ? 250_000 : 150_000, ManualLoopHost.Forever);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Slow("checkpoint", node == slow ? 250_000 : 150_000, ManualLoopHost.Forever);
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
         string big = $"\"{new string('x', 300_000)}\"";
         int positions = 0;
@@ -234,8 +293,10 @@ public sealed class CheckpointPaceTests
             cluster.Enqueue(leader, "work", big);
             link.AppliedMicroseconds = 3_000_000;
             cluster.RunFor(200);
-            if (link.CheckpointIndex == before) continue;
-            if (before > LogIndex.Zero && slow.Node!.Status().Shards[0].Checkpoint.Index < before) skipped++;
+            if (link.CheckpointIndex == before)
+                continue;
+            if (before > LogIndex.Zero && slow.Node!.Status().Shards[0].Checkpoint.Index < before)
+                skipped++;
             before = link.CheckpointIndex;
             positions++;
         }
@@ -254,13 +315,20 @@ public sealed class CheckpointPaceTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
-        for (int i = 0; i < 10; i++) cluster.Enqueue(leader, "work", "1");
+        for (int i = 0; i < 10; i++)
+            cluster.Enqueue(leader, "work", "1");
         cluster.Crash(follower, CrashMode.ProcessDeath);
         cluster.Start(follower);
-        cluster.RunUntil(() => follower.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > LogIndex.Zero, "the follower knows the commit index", 5_000, 1);
+        cluster.RunUntil(
+            () => follower.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > LogIndex.Zero,
+            "the follower knows the commit index",
+            5_000,
+            1
+        );
         follower.Loops!.Hold("apply", ManualLoopHost.Forever);
         leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
-        for (int i = 0; i < 400; i++) cluster.Enqueue(leader, "work", "1");
+        for (int i = 0; i < 400; i++)
+            cluster.Enqueue(leader, "work", "1");
         LogIndex position = leader.Node.Parts.Applies[0].Link.CheckpointIndex;
         Assert.True(position > LogIndex.Zero);
         follower.Loops.Hold("apply", 0);
@@ -274,32 +342,52 @@ public sealed class CheckpointPaceTests
     [Fact]
     public void TheNextPositionDoesNotWaitForARestartedNode()
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 104, options => options with { CheckpointLogMiB = 64, WalSegmentBytes = 16 << 20, ResidentPagesPerShard = 0 });
+        var cluster = new SimulatedCluster(3, 1, seed: 104, options =>
+            options with
+            {
+                CheckpointLogMiB = 64,
+                WalSegmentBytes = 16 << 20,
+                ResidentPagesPerShard = 0,
+            }
+        );
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode restarted = cluster.Nodes.Find(node => node != leader)!;
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Slow("checkpoint", 400_000, ManualLoopHost.Forever);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Slow("checkpoint", 400_000, ManualLoopHost.Forever);
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
         LogIndex first = TriggerCheckpoint();
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index == first), "all nodes have the first checkpoint", 60_000);
+        cluster.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => node.Node!.Status().Shards[0].Checkpoint.Index == first),
+            "all nodes have the first checkpoint",
+            60_000
+        );
         long took = link.Checkpoint.Microseconds;
         LogIndex second = TriggerCheckpoint();
         long begun = cluster.Clock.MonotonicMicroseconds;
-        for (int i = 0; i < 300; i++) cluster.Enqueue(leader, "work", "1");
+        for (int i = 0; i < 300; i++)
+            cluster.Enqueue(leader, "work", "1");
         cluster.Crash(restarted, CrashMode.ProcessDeath);
         cluster.Start(restarted);
         link.AppliedMicroseconds = 6_000_000;
         cluster.RunUntil(() => link.CheckpointIndex > second, "the next position is chosen", 120_000);
         long waited = cluster.Clock.MonotonicMicroseconds - begun;
-        Assert.True(restarted.Node!.Status().Shards[0].Checkpoint.Index < second, "the restarted node must have skipped the second position");
+        Assert.True(
+            restarted.Node!.Status().Shards[0].Checkpoint.Index < second,
+            "the restarted node must have skipped the second position"
+        );
         Assert.True(took > 2_000_000, $"the checkpoint took only {took} us, which is too short for this test");
-        Assert.True(waited < 2 * took, $"the next position was chosen after {waited} us, but the leader's checkpoint took only {took} us");
+        Assert.True(
+            waited < 2 * took,
+            $"the next position was chosen after {waited} us, but the leader's checkpoint took only {took} us"
+        );
 
         LogIndex TriggerCheckpoint()
         {
             LogIndex before = link.CheckpointIndex;
             string big = $"\"{new string('x', 300_000)}\"";
-            for (int i = 0; i < 6; i++) cluster.Enqueue(leader, "work", big);
+            for (int i = 0; i < 6; i++)
+                cluster.Enqueue(leader, "work", big);
             leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
             cluster.RunUntil(() => link.CheckpointIndex > before, "a position is chosen");
             return link.CheckpointIndex;

@@ -27,11 +27,13 @@ public sealed class ClusterChangeTests
     {
         var cluster = new SimulatedCluster(3, 3, seed: 72);
         cluster.StartAll();
-        for (int shard = 0; shard < 3; shard++) cluster.AwaitLeader(shard);
+        for (int shard = 0; shard < 3; shard++)
+            cluster.AwaitLeader(shard);
         for (int shard = 0; shard < 3; shard++)
             Assert.Equal(ClusterChangeResult.Done, Change(cluster, cluster[1], ClusterChangeKind.Lead, new NodeId(2), shard));
         cluster.RunFor(20_000);
-        for (int shard = 0; shard < 3; shard++) Assert.Equal(cluster[2], cluster.Leader(shard));
+        for (int shard = 0; shard < 3; shard++)
+            Assert.Equal(cluster[2], cluster.Leader(shard));
     }
 
     [Fact]
@@ -57,14 +59,18 @@ public sealed class ClusterChangeTests
     public void ANewNodeBecomesAVoterOfEveryShard(int shards, bool isStartedFirst)
     {
         SimulatedCluster cluster = StartThreeOfFour(shards);
-        if (isStartedFirst) cluster.Start(cluster[4]);
+        if (isStartedFirst)
+            cluster.Start(cluster[4]);
         cluster.RunFor(2_000);
-        for (int shard = 0; shard < shards; shard++) Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[(shard % 3) + 1], 4, shard));
-        if (!isStartedFirst) cluster.Start(cluster[4]);
+        for (int shard = 0; shard < shards; shard++)
+            Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[(shard % 3) + 1], 4, shard));
+        if (!isStartedFirst)
+            cluster.Start(cluster[4]);
         AwaitVoters(cluster, cluster[4], [1, 2, 3, 4]);
         Assert.Equal(ClusterChangeResult.Done, Add(cluster, cluster[4], 4));
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster[4], "work", "new").Kind);
-        for (int shard = 0; shard < shards; shard++) cluster.AwaitSameState(shard);
+        for (int shard = 0; shard < shards; shard++)
+            cluster.AwaitSameState(shard);
         Assert.Equal("http://new4", cluster[1].Node!.Status().Shards[0].Members.Single(member => member.Id.Value == 4).Http);
     }
 
@@ -136,7 +142,10 @@ public sealed class ClusterChangeTests
         SimulatedCluster cluster = StartThreeOfFour(1);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode gone = leads ? leader : cluster.Nodes.Find(node => node != leader)!;
-        Task<ClusterChangeResult> removal = gone.Node!.ChangeAsync(new ShardId(0), new ClusterChange(ClusterChangeKind.Remove, gone.Id));
+        Task<ClusterChangeResult> removal = gone.Node!.ChangeAsync(
+            new ShardId(0),
+            new ClusterChange(ClusterChangeKind.Remove, gone.Id)
+        );
         var calls = new List<Task<CommandOutcome>> { cluster.LeaseAsync(gone, "empty", 1, waitMs: 60_000).AsTask() };
         for (int i = 0; !gone.Node.RemovalBegan.IsCompleted; i++)
         {
@@ -147,7 +156,10 @@ public sealed class ClusterChangeTests
         gone.Node.EndWaits();
         cluster.RunUntil(() => gone.Node.Removed.IsCompleted, "the node knows that it was removed");
         Assert.DoesNotContain(calls, call => !call.IsCompleted);
-        Assert.Equal(ClusterChangeResult.Done, cluster.Await(new ValueTask<ClusterChangeResult>(removal), "the response to the removal"));
+        Assert.Equal(
+            ClusterChangeResult.Done,
+            cluster.Await(new ValueTask<ClusterChangeResult>(removal), "the response to the removal")
+        );
         Assert.All(calls, call => Assert.Equal(OutcomeKind.Applied, call.Result.Kind));
         Assert.DoesNotContain(cluster.Nodes, node => node != gone && node.Node?.RemovalBegan.IsCompleted == true);
     }
@@ -171,7 +183,8 @@ public sealed class ClusterChangeTests
         SimulatedNode[] others = [.. cluster.Nodes.Take(3).Where(node => node != leader)];
         others[0].Disk.CapacityBytes = others[0].Disk.UsedBytes;
         string payload = new('x', 50_000);
-        while (!others[0].Node!.Status().IsDiskFull) Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", payload).Kind);
+        while (!others[0].Node!.Status().IsDiskFull)
+            Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", payload).Kind);
         cluster.RunFor(1_000);
         Assert.Equal(ClusterChangeResult.NoMajority, Change(cluster, leader, ClusterChangeKind.Remove, others[1].Id));
         others[0].Disk.CapacityBytes = null;
@@ -182,24 +195,58 @@ public sealed class ClusterChangeTests
     /// <summary>Creates a cluster with three running nodes and a fourth, stopped node that is configured to join them.</summary>
     private static SimulatedCluster StartThreeOfFour(int shards)
     {
-        var cluster = new SimulatedCluster(4, shards, seed: 74, options => options.NodeId.Value == 4
-            ? options with { Members = [.. options.Members.Take(3)], Join = true, HttpAdvertised = "" }
-            : options with { Members = [.. options.Members.Take(3)] });
-        foreach (SimulatedNode node in cluster.Nodes.Take(3)) cluster.Start(node);
-        for (int shard = 0; shard < shards; shard++) cluster.AwaitLeader(shard);
+        var cluster = new SimulatedCluster(4, shards, seed: 74, options =>
+            options.NodeId.Value == 4
+                ? options with
+                {
+                    Members = [.. options.Members.Take(3)],
+                    Join = true,
+                    HttpAdvertised = "",
+                }
+                : options with
+                {
+                    Members = [.. options.Members.Take(3)],
+                }
+        );
+        foreach (SimulatedNode node in cluster.Nodes.Take(3))
+            cluster.Start(node);
+        for (int shard = 0; shard < shards; shard++)
+            cluster.AwaitLeader(shard);
         return cluster;
     }
 
-    private static void AwaitVoters(SimulatedCluster cluster, SimulatedNode seenBy, int[] voters) => cluster.RunUntil(
-        () => seenBy.Node!.Status().Shards.All(shard => shard.Members.Where(member => member.IsVoter).Select(member => member.Id.Value).SequenceEqual(voters)),
-        $"{string.Join(", ", voters)} are the voters");
+    private static void AwaitVoters(SimulatedCluster cluster, SimulatedNode seenBy, int[] voters) =>
+        cluster.RunUntil(
+            () =>
+                seenBy
+                    .Node!.Status()
+                    .Shards.All(shard =>
+                        shard.Members.Where(member => member.IsVoter).Select(member => member.Id.Value).SequenceEqual(voters)
+                    ),
+            $"{string.Join(", ", voters)} are the voters"
+        );
 
     private static ClusterChangeResult Add(SimulatedCluster cluster, SimulatedNode via, int id, int shard = 0) =>
-        RequestChange(cluster, via, new ClusterChange(ClusterChangeKind.Add, new NodeId(id)) { Peer = $"new{id}:9090", Http = $"http://new{id}" }, shard);
+        RequestChange(
+            cluster,
+            via,
+            new ClusterChange(ClusterChangeKind.Add, new NodeId(id)) { Peer = $"new{id}:9090", Http = $"http://new{id}" },
+            shard
+        );
 
-    private static ClusterChangeResult Change(SimulatedCluster cluster, SimulatedNode via, ClusterChangeKind kind, NodeId node, int shard = 0) =>
-        RequestChange(cluster, via, new ClusterChange(kind, node), shard);
+    private static ClusterChangeResult Change(
+        SimulatedCluster cluster,
+        SimulatedNode via,
+        ClusterChangeKind kind,
+        NodeId node,
+        int shard = 0
+    ) => RequestChange(cluster, via, new ClusterChange(kind, node), shard);
 
-    private static ClusterChangeResult RequestChange(SimulatedCluster cluster, SimulatedNode via, ClusterChange change, int shard) =>
+    private static ClusterChangeResult RequestChange(
+        SimulatedCluster cluster,
+        SimulatedNode via,
+        ClusterChange change,
+        int shard
+    ) =>
         cluster.Await(new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "an answer");
 }

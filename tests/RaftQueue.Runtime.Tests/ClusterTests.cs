@@ -22,7 +22,8 @@ public sealed class ClusterTests
             Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (outcome.Kind, outcome.Code));
         }
 
-        for (int shard = 0; shard < shards; shard++) cluster.AwaitSameState(shard);
+        for (int shard = 0; shard < shards; shard++)
+            cluster.AwaitSameState(shard);
     }
 
     [Fact]
@@ -30,10 +31,12 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 1, seed: 22);
         cluster.StartAll();
-        foreach (SimulatedNode node in cluster.Nodes) node.Disk.CapacityBytes = node.Disk.UsedBytes;
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = node.Disk.UsedBytes;
         cluster.RunFor(5_000);
         Assert.Null(cluster.Leader());
-        foreach (SimulatedNode node in cluster.Nodes) node.Disk.CapacityBytes = null;
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = null;
         // New work is rejected until the log has retried and found space.
         CommandOutcome outcome = cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         for (int waited = 0; outcome.Kind == OutcomeKind.NotApplied && waited < 50; waited++)
@@ -56,9 +59,14 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 1, seed: 25);
         cluster.StartAll();
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("log", long.MaxValue);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.Parts.Replica.Shards[0].Raft.Membership is not null), "all nodes are known to be empty");
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, mode);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Hold("log", long.MaxValue);
+        cluster.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => node.Node!.Parts.Replica.Shards[0].Raft.Membership is not null),
+            "all nodes are known to be empty"
+        );
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Crash(node, mode);
         cluster.Start(cluster[1]);
         cluster.Start(cluster[2]);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "1").Kind);
@@ -74,21 +82,29 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 1, seed: 23);
         cluster.StartAll();
-        for (int i = 0; i < 6; i++) cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
-        CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "work", 6, waitMs: 0, leaseMs: 3_600_000), "a lease");
+        for (int i = 0; i < 6; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
+        CommandOutcome lease = cluster.Await(
+            cluster.LeaseAsync(cluster.AwaitLeader(), "work", 6, waitMs: 0, leaseMs: 3_600_000),
+            "a lease"
+        );
         List<(JobId Job, ulong Fence, string Payload)> grants = TestCommands.Grants(lease);
         cluster.AwaitSameState();
-        foreach (SimulatedNode node in cluster.Nodes) node.Disk.CapacityBytes = 0;
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = 0;
         foreach ((JobId job, ulong fence, _) in grants)
         {
-            foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, mode);
+            foreach (SimulatedNode node in cluster.Nodes)
+                cluster.Crash(node, mode);
             cluster.StartAll();
-            ValueTask<CommandOutcome> ack =
-                cluster.AwaitLeader().Node!.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence));
+            ValueTask<CommandOutcome> ack = cluster
+                .AwaitLeader()
+                .Node!.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence));
             Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack on a full disk")));
         }
 
-        foreach (SimulatedNode node in cluster.Nodes) node.Disk.CapacityBytes = null;
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = null;
         cluster.RunFor(2_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "room").Kind);
         cluster.AwaitSameState();
@@ -105,14 +121,18 @@ public sealed class ClusterTests
         for (int round = 0; round < 6; round++)
         {
             SimulatedNode leader = cluster.AwaitLeader();
-            for (int i = 0; i < 5; i++) cluster.Enqueue(leader, "work", $"{enqueued++}");
+            for (int i = 0; i < 5; i++)
+                cluster.Enqueue(leader, "work", $"{enqueued++}");
             cluster.Crash(leader, mode);
             cluster.Enqueue(cluster.AwaitLeader(), "work", $"{enqueued++}");
             cluster.Start(leader);
         }
 
         cluster.AwaitSameState();
-        Assert.Equal(Enumerable.Range(0, enqueued).Select(i => $"{i}"), Drain(cluster, "work").Order(Comparer<string>.Create((a, b) => int.Parse(a) - int.Parse(b))));
+        Assert.Equal(
+            Enumerable.Range(0, enqueued).Select(i => $"{i}"),
+            Drain(cluster, "work").Order(Comparer<string>.Create((a, b) => int.Parse(a) - int.Parse(b)))
+        );
     }
 
     [Theory]
@@ -123,8 +143,10 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, shards, seed: 13);
         cluster.StartAll();
-        for (int i = 0; i < 30; i++) cluster.Enqueue(cluster[1 + (i % 3)], "work", $"{i}");
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, mode);
+        for (int i = 0; i < 30; i++)
+            cluster.Enqueue(cluster[1 + (i % 3)], "work", $"{i}");
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Crash(node, mode);
         cluster.StartAll();
         Assert.Equal(30, Drain(cluster, "work").Count);
     }
@@ -134,7 +156,8 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 1, seed: 14);
         cluster.StartAll();
-        for (int i = 0; i < 10; i++) cluster.Enqueue(cluster[1], "work", $"{i}");
+        for (int i = 0; i < 10; i++)
+            cluster.Enqueue(cluster[1], "work", $"{i}");
         SimulatedNode victim = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         Incarnation before = victim.Node!.Status().Incarnation;
         cluster.Crash(victim, CrashMode.PowerLoss);
@@ -142,9 +165,12 @@ public sealed class ClusterTests
         cluster.Start(victim);
         Assert.NotEqual(before, victim.Node!.Status().Incarnation);
         cluster.RunUntil(
-            () => victim.Node!.IsReady && victim.Node.Status().Shards[0].Members.Count(member => member.IsVoter) == 3
+            () =>
+                victim.Node!.IsReady
+                && victim.Node.Status().Shards[0].Members.Count(member => member.IsVoter) == 3
                 && victim.Node.Status().Shards[0].AppliedIndex == cluster.AwaitLeader().Node!.Status().Shards[0].LastIndex,
-            "the wiped node is a voter again");
+            "the wiped node is a voter again"
+        );
         cluster.AwaitSameState();
 
         // The wiped node counts toward the quorum again, so the other follower can fail.
@@ -158,7 +184,11 @@ public sealed class ClusterTests
     {
         var cluster = new SimulatedCluster(3, 3, seed: 21);
         cluster.StartAll();
-        cluster.RunUntil(() => cluster.Leader(0) == cluster[1] && cluster.Leader(1) == cluster[2], "the leaders are balanced", 60_000);
+        cluster.RunUntil(
+            () => cluster.Leader(0) == cluster[1] && cluster.Leader(1) == cluster[2],
+            "the leaders are balanced",
+            60_000
+        );
         SimulatedNode victim = cluster[3];
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
@@ -166,17 +196,23 @@ public sealed class ClusterTests
         // Only the leader of shard 0 reaches the node before it restarts.
         cluster.Network.Cut(cluster[2].Id, victim.Id);
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Parts.Replica.Shards[0].Raft.LastIndex > LogIndex.Zero, "shard 0 has entries on the wiped node");
+        cluster.RunUntil(
+            () => victim.Node!.Parts.Replica.Shards[0].Raft.LastIndex > LogIndex.Zero,
+            "shard 0 has entries on the wiped node"
+        );
         Assert.Equal(LogIndex.Zero, victim.Node!.Parts.Replica.Shards[1].Raft.LastIndex);
         cluster.Crash(victim, CrashMode.ProcessDeath);
         cluster.Network.Heal();
         cluster.Start(victim);
         cluster.RunUntil(
-            () => victim.Node!.Parts.Replica.Shards.All(shard =>
-                shard.Raft.Membership is { IsJoint: false } membership
-                && membership.IsVoter(victim.Id)
-                && membership.Contains(victim.Id, victim.Node.Parts.Shared.Incarnation)),
-            "the node is a voter of every shard");
+            () =>
+                victim.Node!.Parts.Replica.Shards.All(shard =>
+                    shard.Raft.Membership is { IsJoint: false } membership
+                    && membership.IsVoter(victim.Id)
+                    && membership.Contains(victim.Id, victim.Node.Parts.Shared.Incarnation)
+                ),
+            "the node is a voter of every shard"
+        );
     }
 
     [Fact]
@@ -185,7 +221,8 @@ public sealed class ClusterTests
         var cluster = new SimulatedCluster(5, 1, seed: 41);
         cluster.StartAll();
         SimulatedNode first = cluster.AwaitLeader();
-        for (int i = 0; i < 5; i++) cluster.Enqueue(first, "work", $"{i}");
+        for (int i = 0; i < 5; i++)
+            cluster.Enqueue(first, "work", $"{i}");
         SimulatedNode wiped = cluster.Nodes.Find(node => node != first)!;
         List<SimulatedNode> others = cluster.Nodes.FindAll(node => node != first && node != wiped);
         cluster.Crash(wiped, CrashMode.PowerLoss);
@@ -199,16 +236,22 @@ public sealed class ClusterTests
 
         // The old leader adds the wiped node in an entry that only these two nodes hold and that the others never receive.
         cluster.Start(wiped);
-        cluster.RunUntil(() => wiped.Node!.Status().Shards[0].LastIndex.Value > 0, "the old leader's entries reach the wiped node");
+        cluster.RunUntil(
+            () => wiped.Node!.Status().Shards[0].LastIndex.Value > 0,
+            "the old leader's entries reach the wiped node"
+        );
         cluster.Crash(first, CrashMode.ProcessDeath);
         cluster.Wipe(first);
         cluster.Crash(wiped, CrashMode.ProcessDeath);
         cluster.Network.Heal();
         cluster.Start(wiped);
         cluster.RunUntil(
-            () => wiped.Node!.IsReady && wiped.Node.Status().Shards[0].Members.Any(member => member.Id == wiped.Id && member.IsVoter)
+            () =>
+                wiped.Node!.IsReady
+                && wiped.Node.Status().Shards[0].Members.Any(member => member.Id == wiped.Id && member.IsVoter)
                 && wiped.Node.Status().Shards[0].AppliedIndex == cluster.AwaitLeader().Node!.Status().Shards[0].LastIndex,
-            "the wiped node is a voter again");
+            "the wiped node is a voter again"
+        );
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(wiped, "work", "last").Kind);
     }
 
@@ -256,7 +299,8 @@ public sealed class ClusterTests
         cluster.Crash(victim, CrashMode.ProcessDeath);
         const string path = "/data/shard-0/checkpoint";
         long length = victim.Disk.ReadAll(path).Length;
-        for (long offset = 8192; offset < length; offset += 4096) victim.Disk.FlipBit(path, offset + 100, 3);
+        for (long offset = 8192; offset < length; offset += 4096)
+            victim.Disk.FlipBit(path, offset + 100, 3);
         cluster.Start(victim);
         cluster.RunUntil(() => victim.Node!.IsReady, "the corrupted node is repaired");
         cluster.AwaitSameState();
@@ -274,7 +318,9 @@ public sealed class ClusterTests
         CommandOutcome outcome = cluster.Enqueue(cluster[3], "work", "1");
         Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.NoLeader), (outcome.Kind, outcome.Reason));
         ReadOutcome read = cluster.Await(
-            cluster[3].Node!.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, (_, _, _) => true), "a read");
+            cluster[3].Node!.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, (_, _, _) => true),
+            "a read"
+        );
         Assert.False(read.Decided);
     }
 
@@ -343,13 +389,15 @@ public sealed class ClusterTests
             CommandOutcome outcome = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), queue, 100, waitMs: 0), "a lease");
             Assert.Equal(OutcomeKind.Applied, outcome.Kind);
             List<(JobId Job, ulong Fence, string Payload)> grants = TestCommands.Grants(outcome);
-            if (grants.Count == 0) return payloads;
+            if (grants.Count == 0)
+                return payloads;
             foreach ((JobId job, ulong fence, string payload) in grants)
             {
                 payloads.Add(payload);
                 cluster.Await(
                     cluster.AwaitLeader().Node!.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence)),
-                    "an ack");
+                    "an ack"
+                );
             }
         }
     }
@@ -366,12 +414,19 @@ public sealed class ClusterTests
             foreach (SimulatedNode node in cluster.Nodes)
             {
                 ShardStatus shard = node.Node!.Status().Shards[0];
-                Assert.True(shard.AppliedIndex <= shard.CommitIndex, $"applied {shard.AppliedIndex}, committed {shard.CommitIndex}");
-                Assert.True(shard.CommitIndex <= shard.LastIndex, $"committed {shard.CommitIndex}, the log ends at {shard.LastIndex}");
+                Assert.True(
+                    shard.AppliedIndex <= shard.CommitIndex,
+                    $"applied {shard.AppliedIndex}, committed {shard.CommitIndex}"
+                );
+                Assert.True(
+                    shard.CommitIndex <= shard.LastIndex,
+                    $"committed {shard.CommitIndex}, the log ends at {shard.LastIndex}"
+                );
                 checks++;
             }
         };
-        for (int i = 0; i < 20; i++) cluster.Enqueue(leader, "work", $"{i}");
+        for (int i = 0; i < 20; i++)
+            cluster.Enqueue(leader, "work", $"{i}");
         Assert.True(checks > 100);
     }
 }

@@ -44,9 +44,15 @@ public sealed class ConsistentBackupTests
         using SimulatedCluster cluster = BusyCluster(6, out _);
         MemoryStream[] backups = [new(), new(), new()];
         Task<NotAppliedReason>[] written =
-            [Start(cluster[2], backups[0]), Start(cluster[2], backups[1]), Start(cluster[3], backups[2])];
-        foreach (Task<NotAppliedReason> each in written) Finish(cluster, each);
-        foreach (MemoryStream backup in backups) AssertRestores(cluster, backup);
+        [
+            Start(cluster[2], backups[0]),
+            Start(cluster[2], backups[1]),
+            Start(cluster[3], backups[2]),
+        ];
+        foreach (Task<NotAppliedReason> each in written)
+            Finish(cluster, each);
+        foreach (MemoryStream backup in backups)
+            AssertRestores(cluster, backup);
     }
 
     /// <summary>
@@ -112,8 +118,8 @@ public sealed class ConsistentBackupTests
         using SimulatedCluster cluster = BusyCluster(11, out CrossShardFlows flows);
         using var backup = new StallingStream(afterWrites: 20);
         LogIndex firstCut = default;
-        Task<NotAppliedReason> written =
-            cluster[2].Node!.WriteBackupAsync(backup, positions => firstCut = positions[0].Index, default);
+        Task<NotAppliedReason> written = cluster[2]
+            .Node!.WriteBackupAsync(backup, positions => firstCut = positions[0].Index, default);
         flows.AssertAllOrdersAreDone();
         for (int i = 0; i < 3; i++)
         {
@@ -136,7 +142,8 @@ public sealed class ConsistentBackupTests
         Task<NotAppliedReason>[] admitted = [.. Enumerable.Range(0, 4).Select(_ => Start(cluster[2], Stream.Null))];
         var oneTooMany = new ValueTask<NotAppliedReason>(Start(cluster[2], Stream.Null));
         Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(oneTooMany, "a rejection"));
-        foreach (Task<NotAppliedReason> each in admitted) Finish(cluster, each);
+        foreach (Task<NotAppliedReason> each in admitted)
+            Finish(cluster, each);
         Finish(cluster, Start(cluster[2], Stream.Null));
     }
 
@@ -145,7 +152,8 @@ public sealed class ConsistentBackupTests
     {
         var cluster = new SimulatedCluster(3, CrossShardFlows.Shards, seed, CrossShardFlows.Configure);
         cluster.StartAll();
-        for (int shard = 0; shard < CrossShardFlows.Shards; shard++) cluster.AwaitLeader(shard);
+        for (int shard = 0; shard < CrossShardFlows.Shards; shard++)
+            cluster.AwaitLeader(shard);
         cluster.RunFor(6_000); // Leaders spread over the nodes.
         cluster.Network.Conditions = new NetworkConditions { LatePerMille = 200, LateMs = 20 };
         CrossShardFlows started = flows = new CrossShardFlows(cluster);
@@ -181,7 +189,8 @@ public sealed class ConsistentBackupTests
 
         public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            if (++_writes > afterWrites) await Resumed.Task.ConfigureAwait(false);
+            if (++_writes > afterWrites)
+                await Resumed.Task.ConfigureAwait(false);
             Write(buffer.Span);
         }
     }

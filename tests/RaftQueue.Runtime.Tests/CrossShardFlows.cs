@@ -34,10 +34,11 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     private delegate void BodyWriter(in MessagePackWriter writer);
 
     /// <summary>Finished jobs are kept, so that they can be counted, and the bulk move takes many entries.</summary>
-    public static NodeOptions Configure(NodeOptions options) => options with
-    {
-        Settings = options.Settings with { DefaultKeepMs = 30 * 86_400_000L, OperationJobsPerEntry = 1 },
-    };
+    public static NodeOptions Configure(NodeOptions options) =>
+        options with
+        {
+            Settings = options.Settings with { DefaultKeepMs = 30 * 86_400_000L, OperationJobsPerEntry = 1 },
+        };
 
     /// <summary>Node 1 serves all requests; tests do not stop it while workers run.</summary>
     private Node Node => cluster[1].Node!;
@@ -48,34 +49,52 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         var limit = new Limit(Permits, null, IsClusterWide: true);
         foreach (ShardId shard in Node.Shards)
             Submit(shard, CommandType.PutLimit, (in writer) => PutLimitCommand.Write(writer, default, Utf8(LimitName), limit));
-        byte[] settings = Encode((in writer) =>
-            new SettingsPatch { Limits = [("deadLetterQueue", s_deadLetters)] }.Write(writer));
+        byte[] settings = Encode(
+            (in writer) => new SettingsPatch { Limits = [("deadLetterQueue", s_deadLetters)] }.Write(writer)
+        );
         Submit(ShardOf(s_notices), CommandType.PutQueue, (in writer) =>
-            PutQueueCommand.Write(writer, default, Utf8(s_notices), false, settings));
+            PutQueueCommand.Write(writer, default, Utf8(s_notices), false, settings)
+        );
 
         var job = new PlainJob { Payload = "1" };
         List<JobId> payments = Enqueue(s_payments, [.. Enumerable.Repeat(job with { Limits = [LimitName] }, Orders)]);
-        Enqueue(s_shipments, payments.ConvertAll(id => job with
-        {
-            DependsOn = [new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = ShardOf(s_payments).Value }],
-        }));
+        Enqueue(
+            s_shipments,
+            payments.ConvertAll(id =>
+                job with
+                {
+                    DependsOn =
+                    [
+                        new Dependency
+                        {
+                            Sequence = id.Sequence,
+                            Slot = id.Slot,
+                            Shard = ShardOf(s_payments).Value,
+                        },
+                    ],
+                }
+            )
+        );
         Enqueue(s_notices, [.. Enumerable.Repeat(job, Orders)]);
         Enqueue(s_drafts, [.. Enumerable.Repeat(job, Orders)]);
         var drafts = new ModelFilter { Queue = s_drafts };
         Submit(ShardOf(s_drafts), CommandType.Bulk, (in writer) =>
-            BulkCommand.Write(writer, default, BulkAction.Move, drafts.Encoded(), Utf8(s_archive)));
+            BulkCommand.Write(writer, default, BulkAction.Move, drafts.Encoded(), Utf8(s_archive))
+        );
     }
 
     /// <summary>From now on workers process payments, shipments and notices whenever the cluster runs.</summary>
-    public void StartWorkers() => cluster.AfterStep = () =>
-    {
-        foreach (string queue in new[] { s_payments, s_shipments, s_notices })
+    public void StartWorkers() =>
+        cluster.AfterStep = () =>
         {
-            if (_workers.TryGetValue(queue, out Task? worker) && !worker.IsCompleted) continue;
-            Assert.Null(worker?.Exception);
-            _workers[queue] = WorkOnceAsync(queue);
-        }
-    };
+            foreach (string queue in new[] { s_payments, s_shipments, s_notices })
+            {
+                if (_workers.TryGetValue(queue, out Task? worker) && !worker.IsCompleted)
+                    continue;
+                Assert.Null(worker?.Exception);
+                _workers[queue] = WorkOnceAsync(queue);
+            }
+        };
 
     /// <summary>Returns whether at least the given number of orders have been shipped.</summary>
     public bool HasShipped(int orders) => Count(s_shipments, JobState.Succeeded) >= orders;
@@ -104,34 +123,44 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         Assert.Equal(Permits, Count(s_payments, JobState.Leased));
     }
 
-    private (long Paid, long Shipped, long Receipts, long DeadLetters, long Moved) Outcome() => (
-        Count(s_payments, JobState.Succeeded),
-        Count(s_shipments, JobState.Succeeded),
-        Count(s_receipts, JobState.Ready),
-        Count(s_deadLetters, JobState.Ready),
-        Count(s_archive, JobState.Ready));
+    private (long Paid, long Shipped, long Receipts, long DeadLetters, long Moved) Outcome() =>
+        (
+            Count(s_payments, JobState.Succeeded),
+            Count(s_shipments, JobState.Succeeded),
+            Count(s_receipts, JobState.Ready),
+            Count(s_deadLetters, JobState.Ready),
+            Count(s_archive, JobState.Ready)
+        );
 
     private async Task WorkOnceAsync(string queue)
     {
-        CommandOutcome leased =
-            await cluster.LeaseAsync(cluster[1], queue, 1, waitMs: 1_000, leaseMs: 10_000).ConfigureAwait(false);
-        if (leased.Kind != OutcomeKind.Applied || TestCommands.Grants(leased) is not [var grant]) return;
+        CommandOutcome leased = await cluster
+            .LeaseAsync(cluster[1], queue, 1, waitMs: 1_000, leaseMs: 10_000)
+            .ConfigureAwait(false);
+        if (leased.Kind != OutcomeKind.Applied || TestCommands.Grants(leased) is not [var grant])
+            return;
         var lease = new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence);
         byte[] then = ModelFollowUp.Encode(
-            queue == s_payments ? [new ModelFollowUp(s_receipts, new PlainJob { Payload = "1" })] : []);
-        byte[] body = Encode((in writer) =>
-        {
-            TokenCommand.WriteStart(writer, default, 1);
-            if (queue == s_notices) new NackItem { Lease = lease, Dead = true }.Write(writer);
-            else new AckItem { Lease = lease, FollowUps = then }.Write(writer);
-        });
+            queue == s_payments ? [new ModelFollowUp(s_receipts, new PlainJob { Payload = "1" })] : []
+        );
+        byte[] body = Encode(
+            (in writer) =>
+            {
+                TokenCommand.WriteStart(writer, default, 1);
+                if (queue == s_notices)
+                    new NackItem { Lease = lease, Dead = true }.Write(writer);
+                else
+                    new AckItem { Lease = lease, FollowUps = then }.Write(writer);
+            }
+        );
         await Node.SubmitAsync(leased.Shard, queue == s_notices ? CommandType.Nack : CommandType.Ack, body).ConfigureAwait(false);
     }
 
     private long Count(string queue, JobState state)
     {
         using var buffer = new PooledBuffer();
-        if (!Node.Parts.Applies[ShardOf(queue).Value].Store.TryWriteQueue(Utf8(queue), new MessagePackWriter(buffer))) return 0;
+        if (!Node.Parts.Applies[ShardOf(queue).Value].Store.TryWriteQueue(Utf8(queue), new MessagePackWriter(buffer)))
+            return 0;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(QueueView.TryRead(ref reader, out QueueView view));
         return view.CountOf(state);
@@ -142,7 +171,8 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         CommandOutcome outcome = Submit(ShardOf(queue), CommandType.Enqueue, (in writer) =>
         {
             EnqueueCommand.WriteStart(writer, default, Utf8(queue), single: false, jobs.Count);
-            foreach (PlainJob job in jobs) job.Write(writer);
+            foreach (PlainJob job in jobs)
+                job.Write(writer);
         });
         var ids = new List<JobId>();
         ResultText.Of(CommandType.Enqueue, single: false, outcome.Result.Span, ids);
@@ -168,6 +198,9 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     private static ShardId ShardOf(string queue) => QueueName.ShardOf(Utf8(queue), Shards);
 
     /// <summary>Returns a queue name in the shard at the given distance from the shard that counts the limit's permits.</summary>
-    private static string QueueIn(string prefix, int distance) => Enumerable.Range(0, 1_000).Select(number => $"{prefix}{number}")
-        .First(name => ShardOf(name).Value == (ShardOf(LimitName).Value + distance) % Shards);
+    private static string QueueIn(string prefix, int distance) =>
+        Enumerable
+            .Range(0, 1_000)
+            .Select(number => $"{prefix}{number}")
+            .First(name => ShardOf(name).Value == (ShardOf(LimitName).Value + distance) % Shards);
 }

@@ -51,9 +51,11 @@ public sealed class DefiniteOutcomeTests
         PendingRequest unknown = Assert.Single(OpenRequests(node, 0));
         PendingRequest refused = Assert.Single(OpenRequests(node, 1));
         CommandOutcome refusal = CommandOutcome.NotApplied(new ShardId(1), NotAppliedReason.Stopping);
-        if (!unknownFirst) Decide(node, refused, refusal);
+        if (!unknownFirst)
+            Decide(node, refused, refusal);
         Decide(node, unknown, CommandOutcome.Unknown(new ShardId(0)));
-        if (unknownFirst) Decide(node, refused, refusal);
+        if (unknownFirst)
+            Decide(node, refused, refusal);
         Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "an answer").Kind);
     }
 
@@ -66,7 +68,11 @@ public sealed class DefiniteOutcomeTests
     private static PendingRequest AwaitCopies(SimulatedCluster cluster, SimulatedNode node, int copies)
     {
         PendingRequest? request = null;
-        cluster.RunUntil(() => (request = OpenRequests(node, 0).SingleOrDefault())?.Copies == copies, $"{copies} copies have been sent", 50);
+        cluster.RunUntil(
+            () => (request = OpenRequests(node, 0).SingleOrDefault())?.Copies == copies,
+            $"{copies} copies have been sent",
+            50
+        );
         return request!;
     }
 

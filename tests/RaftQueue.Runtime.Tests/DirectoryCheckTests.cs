@@ -50,7 +50,11 @@ public sealed class DirectoryCheckTests
     {
         FakeDisk disk = Stopped();
         byte[] content = disk.ReadAll(Checkpoint);
-        int newest = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
+        int newest =
+            BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16))
+            > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16))
+                ? 0
+                : 4096;
         content.AsSpan(newest, 4096).Clear();
         Replace(disk, Checkpoint, content);
         Assert.Matches("^/data/shard-0/checkpoint: the checkpoint at index [0-9]+ is missing$", SingleProblem(disk));
@@ -86,7 +90,11 @@ public sealed class DirectoryCheckTests
     {
         FakeDisk disk = Stopped();
         byte[] content = disk.ReadAll(Checkpoint);
-        int superblockOffset = BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16)) > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16)) ? 0 : 4096;
+        int superblockOffset =
+            BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(16))
+            > BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(4096 + 16))
+                ? 0
+                : 4096;
         content[superblockOffset + field] ^= 1;
         uint crc = Crc32C.Compute(content.AsSpan(superblockOffset, 4092));
         BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(superblockOffset + 4092), crc);

@@ -39,7 +39,13 @@ public sealed class DiscardedLogTests
     [Fact]
     public void ANodeThatCrashesWhileCatchingUpStillCannotVote()
     {
-        var cluster = new SimulatedCluster(3, 1, 93, options => options with { CheckpointLogMiB = 20, WalSegmentBytes = 64 << 20 });
+        var cluster = new SimulatedCluster(3, 1, 93, options =>
+            options with
+            {
+                CheckpointLogMiB = 20,
+                WalSegmentBytes = 64 << 20,
+            }
+        );
         cluster.StartAll();
         Load(cluster, 285);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -61,7 +67,13 @@ public sealed class DiscardedLogTests
     [InlineData(CrashMode.PowerLoss)]
     public void AcknowledgedJobsAreNotLost(CrashMode mode)
     {
-        var cluster = new SimulatedCluster(3, 1, 93, options => options with { CheckpointLogMiB = 20, WalSegmentBytes = 64 << 20 });
+        var cluster = new SimulatedCluster(3, 1, 93, options =>
+            options with
+            {
+                CheckpointLogMiB = 20,
+                WalSegmentBytes = 64 << 20,
+            }
+        );
         cluster.StartAll();
         Load(cluster, 280);
         SimulatedNode leader = cluster.AwaitLeader();
@@ -94,12 +106,16 @@ public sealed class DiscardedLogTests
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode victim = cluster.Nodes.Find(node => node != leader)!;
         ShardLink link = leader.Node!.Parts.Applies[0].Link;
-        for (LogIndex before = link.CheckpointIndex; link.CheckpointIndex == before;) Load(cluster, 1);
+        for (LogIndex before = link.CheckpointIndex; link.CheckpointIndex == before; )
+            Load(cluster, 1);
         LogIndex acknowledged = Raft(victim).LastIndex;
         Assert.Equal(acknowledged, link.CheckpointIndex);
         Corrupt(cluster, victim);
         cluster.Start(victim);
-        cluster.RunUntil(() => Wal(victim).Log(Shard).FirstIndex > acknowledged && Wal(victim).DurableIndex(Shard) == acknowledged, "the node's log restarts after the checkpoint");
+        cluster.RunUntil(
+            () => Wal(victim).Log(Shard).FirstIndex > acknowledged && Wal(victim).DurableIndex(Shard) == acknowledged,
+            "the node's log restarts after the checkpoint"
+        );
 
         // The fetched checkpoint is corrupted too, and the node crashes before it has recovered anything.
         Corrupt(cluster, victim);
@@ -109,7 +125,8 @@ public sealed class DiscardedLogTests
             cluster.Start(victim);
             cluster.RunFor(200);
             Assert.False(Raft(victim).CanVote);
-            if (run > 0) Assert.Equal(acknowledged, Wal(victim).Recovered(Shard).VoteFloor?.Index);
+            if (run > 0)
+                Assert.Equal(acknowledged, Wal(victim).Recovered(Shard).VoteFloor?.Index);
             cluster.Crash(victim, CrashMode.PowerLoss);
         }
 
@@ -136,7 +153,10 @@ public sealed class DiscardedLogTests
         cluster.RunFor(1_000);
         ReadOutcome read = StaleRead(cluster, victim);
         Assert.Equal((false, true), (read.Decided, read.LacksState));
-        ReadOutcome job = cluster.Await(victim.Node!.ReadJobAsync(new JobId(1, Shard, 1), false, 0, ReadConsistency.Stale), "a stale read");
+        ReadOutcome job = cluster.Await(
+            victim.Node!.ReadJobAsync(new JobId(1, Shard, 1), false, 0, ReadConsistency.Stale),
+            "a stale read"
+        );
         Assert.Equal((false, true), (job.Decided, job.LacksState));
         Assert.False(victim.Node!.IsReady);
 
@@ -162,7 +182,8 @@ public sealed class DiscardedLogTests
 
         LogIndex held = Raft(victim).LastIndex;
         cluster.Crash(victim, CrashMode.ProcessDeath);
-        using (IDiskFile mark = victim.Disk.Open("/data/shard-0/repair", create: true)) mark.DataSync();
+        using (IDiskFile mark = victim.Disk.Open("/data/shard-0/repair", create: true))
+            mark.DataSync();
         victim.Disk.SyncDirectory("/data/shard-0");
         cluster.Network.Heal();
         cluster.Start(victim);
@@ -171,8 +192,11 @@ public sealed class DiscardedLogTests
         Assert.True(StaleRead(cluster, victim).Index < held);
     }
 
-    private static ReadOutcome StaleRead(SimulatedCluster cluster, SimulatedNode node) => cluster.Await(
-        node.Node!.ReadAsync(Shard, ReadConsistency.Stale, 0, static (store, _, _) => store.LeasableCount("work"u8) > 0), "a stale read");
+    private static ReadOutcome StaleRead(SimulatedCluster cluster, SimulatedNode node) =>
+        cluster.Await(
+            node.Node!.ReadAsync(Shard, ReadConsistency.Stale, 0, static (store, _, _) => store.LeasableCount("work"u8) > 0),
+            "a stale read"
+        );
 
     /// <summary>
     /// The third node lacks entries that the corrupted node and the leader committed together, and the leader is down for a
@@ -205,26 +229,44 @@ public sealed class DiscardedLogTests
             bool crashed = false;
             cluster.NodeFailed = (node, exception) =>
             {
-                if (!IsPlanned(exception)) return false;
+                if (!IsPlanned(exception))
+                    return false;
                 crashed = true;
                 cluster.Crash(node, mode);
                 return true;
             };
             victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
             StartUnlessItDies(cluster, victim, mode, ref crashed);
-            cluster.RunUntil(() => crashed || (victim.Node!.IsReady && Raft(victim).CanVote), "the node has crashed or fully recovered", 20_000);
+            cluster.RunUntil(
+                () => crashed || (victim.Node!.IsReady && Raft(victim).CanVote),
+                "the node has crashed or fully recovered",
+                20_000
+            );
             victim.Disk.CrashAtOperation = null;
-            if (!crashed) break;
+            if (!crashed)
+                break;
             crashes++;
             cluster.Crash(leader, mode);
             cluster.Network.Heal();
             cluster.Start(victim);
-            stored.OnStart(Shard, victim.Node!.Parts.Shared.Incarnation, victim.Id, Raft(victim).LastIndex.Value, Raft(victim).CanVote);
+            stored.OnStart(
+                Shard,
+                victim.Node!.Parts.Shared.Incarnation,
+                victim.Id,
+                Raft(victim).LastIndex.Value,
+                Raft(victim).CanVote
+            );
             cluster.RunFor(2_000);
-            if (Raft(victim).LastIndex < committed) Assert.DoesNotContain(new[] { victim, other }, node => Raft(node).Role == Role.Leader);
-            else recovered++;
+            if (Raft(victim).LastIndex < committed)
+                Assert.DoesNotContain(new[] { victim, other }, node => Raft(node).Role == Role.Leader);
+            else
+                recovered++;
             cluster.Start(leader);
-            cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), $"all nodes are ready after the crash at operation {at}", 30_000);
+            cluster.RunUntil(
+                () => cluster.Nodes.TrueForAll(node => node.Node!.IsReady),
+                $"all nodes are ready after the crash at operation {at}",
+                30_000
+            );
             cluster.AwaitSameState();
             Assert.Equal(20, victim.Node!.Parts.Applies.Sum(apply => apply.Store.JobCount));
         }
@@ -258,9 +300,12 @@ public sealed class DiscardedLogTests
     {
         long checkpoint = leader.Node!.Parts.Applies[0].Link.CheckpointIndex.Value;
         cluster.RunUntil(
-            () => cluster.History.Contains(" installed, ", StringComparison.Ordinal) && Raft(victim).LastIndex.Value > checkpoint + 1,
+            () =>
+                cluster.History.Contains(" installed, ", StringComparison.Ordinal)
+                && Raft(victim).LastIndex.Value > checkpoint + 1,
             "the node has partially caught up",
-            60_000);
+            60_000
+        );
         cluster.Network.Isolate(victim.Id);
         cluster.RunFor(100);
         cluster.Crash(victim, CrashMode.ProcessDeath);
@@ -274,8 +319,10 @@ public sealed class DiscardedLogTests
     {
         cluster.Crash(victim, CrashMode.ProcessDeath);
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
-        for (long offset = 0; offset < length; offset += 4096) victim.Disk.FlipBit(CheckpointPath, offset + 100, 3);
-        for (long place = 0; place < 2 && victim.Disk.FileExists(NamesPath); place++) victim.Disk.FlipBit(NamesPath, (place * 4096) + 100, 3);
+        for (long offset = 0; offset < length; offset += 4096)
+            victim.Disk.FlipBit(CheckpointPath, offset + 100, 3);
+        for (long place = 0; place < 2 && victim.Disk.FileExists(NamesPath); place++)
+            victim.Disk.FlipBit(NamesPath, (place * 4096) + 100, 3);
         using IDiskFile mark = victim.Disk.Open("/data/shard-0/damaged", create: true);
         mark.DataSync();
         victim.Disk.SyncDirectory("/data/shard-0");

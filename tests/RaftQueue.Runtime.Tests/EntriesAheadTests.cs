@@ -20,7 +20,8 @@ public sealed class EntriesAheadTests
             // Each slice ends in the middle of the buffered entries, and more entries are committed by then.
             var committed = new LogIndex(Math.Min(Entries, slice * 70));
             Assert.True(ahead.TryRead(new LogIndex(next), committed));
-            for (int i = 0; i < 60 && ahead.Take(committed) is { } entry; i++) Assert.Equal(next++, entry.Index.Value);
+            for (int i = 0; i < 60 && ahead.Take(committed) is { } entry; i++)
+                Assert.Equal(next++, entry.Index.Value);
         }
 
         Assert.Null(ahead.Take(new LogIndex(Entries)));
@@ -57,7 +58,8 @@ public sealed class EntriesAheadTests
     private static WeakReference TakeLast(EntryReadAhead ahead)
     {
         Assert.True(ahead.TryRead(new LogIndex(1), new LogIndex(3)));
-        for (int i = 0; i < 2; i++) Assert.NotNull(ahead.Take(new LogIndex(3)));
+        for (int i = 0; i < 2; i++)
+            Assert.NotNull(ahead.Take(new LogIndex(3)));
         return new WeakReference(ahead.Take(new LogIndex(3)));
     }
 

@@ -37,7 +37,10 @@ public sealed class EntryBuilderTests
         byte[] message = new byte[200];
         ReadOnlyMemory<byte> first = message.AsMemory(CommandFrame.HeaderSize + 1, 50);
         ReadOnlyMemory<byte> second = message.AsMemory(120, 50);
-        Assert.False(Build(new WaitingCommand(CommandType.Ack, s_origin, s_node, 5, first, null) { IsAlone = true }).Bytes.Span.Overlaps(message));
+        Assert.False(
+            Build(new WaitingCommand(CommandType.Ack, s_origin, s_node, 5, first, null) { IsAlone = true })
+                .Bytes.Span.Overlaps(message)
+        );
         Assert.False(Build(new WaitingCommand(CommandType.Ack, s_origin, s_node, 6, second, null)).Bytes.Span.Overlaps(message));
         Assert.True(message.AsSpan().IndexOfAnyExcept((byte)0) < 0);
     }

@@ -16,7 +16,11 @@ public sealed class FullDiskLeaderTests
         AwaitBalancedLeaders();
         SimulatedNode full = _cluster[2];
         Fill(full);
-        _cluster.RunUntil(() => _cluster.Leader(1) is { } now && now != full, "the full node has transferred the leadership of shard 1", 20_000);
+        _cluster.RunUntil(
+            () => _cluster.Leader(1) is { } now && now != full,
+            "the full node has transferred the leadership of shard 1",
+            20_000
+        );
         long term = TermOf(1);
         _cluster.RunFor(40_000);
         Assert.Equal(term, TermOf(1));
@@ -45,7 +49,11 @@ public sealed class FullDiskLeaderTests
         _cluster[1].Node!.Parts.Replica.Post(new HandOver(new ShardId(0), full.Id));
         _cluster.RunUntil(() => _cluster.Leader(0) == full, "node 2 leads shard 0 again");
         Fill(full);
-        _cluster.RunUntil(() => _cluster.Leader(0) is { } now && now != full, "the full node has transferred the leadership of shard 0", 10_000);
+        _cluster.RunUntil(
+            () => _cluster.Leader(0) is { } now && now != full,
+            "the full node has transferred the leadership of shard 0",
+            10_000
+        );
     }
 
     /// <summary>
@@ -59,10 +67,12 @@ public sealed class FullDiskLeaderTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         List<SimulatedNode> full = [.. cluster.Nodes.Where(node => node != leader)];
-        foreach (SimulatedNode node in full) node.Disk.CapacityBytes = node.Disk.UsedBytes;
+        foreach (SimulatedNode node in full)
+            node.Disk.CapacityBytes = node.Disk.UsedBytes;
         string payload = new('x', 5_000); // Filling a segment takes several heartbeats, as under a realistic load.
         CommandOutcome last = default;
-        for (int i = 0; i < 5_000 && last.Reason != NotAppliedReason.DiskFull; i++) last = cluster.Enqueue(leader, "queue", payload);
+        for (int i = 0; i < 5_000 && last.Reason != NotAppliedReason.DiskFull; i++)
+            last = cluster.Enqueue(leader, "queue", payload);
         Assert.Equal(NotAppliedReason.DiskFull, last.Reason);
         Assert.Equal((leader, false), (cluster.AwaitLeader(), leader.Node!.Parts.Shared.IsDiskFull));
 
@@ -76,8 +86,13 @@ public sealed class FullDiskLeaderTests
         cluster.AwaitSameState();
     }
 
-    private void AwaitBalancedLeaders() => _cluster.RunUntil(
-        () => Enumerable.Range(0, 3).All(shard => _cluster.Leader(shard) == _cluster[shard + 1]), "the leaders are balanced", 300_000, 100);
+    private void AwaitBalancedLeaders() =>
+        _cluster.RunUntil(
+            () => Enumerable.Range(0, 3).All(shard => _cluster.Leader(shard) == _cluster[shard + 1]),
+            "the leaders are balanced",
+            300_000,
+            100
+        );
 
     private void Fill(SimulatedNode node)
     {

@@ -34,7 +34,8 @@ public sealed class FullQueueTests
     public void EachEnqueueSucceedsAsCapacityIsFreed()
     {
         List<Task<CommandOutcome>> calls = [];
-        for (int i = 0; i < 30; i++) calls.Add(Enqueue(_cluster.Nodes[i % 3], LongMs, [$"{i}"]));
+        for (int i = 0; i < 30; i++)
+            calls.Add(Enqueue(_cluster.Nodes[i % 3], LongMs, [$"{i}"]));
         _cluster.RunFor(SoonMs);
         List<string> done = [];
         for (; done.Count < calls.Count - 2; done.AddRange(FinishJobs(_cluster.Nodes[done.Count % 3], 1)))
@@ -51,7 +52,10 @@ public sealed class FullQueueTests
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
         _cluster.RunFor(SoonMs);
         long before = CommandsSent();
-        List<Task<CommandOutcome>> calls = [.. Enumerable.Range(0, 1_000).Select(i => Enqueue(_cluster.Nodes[i % 3], LongMs, ["x"]))];
+        List<Task<CommandOutcome>> calls =
+        [
+            .. Enumerable.Range(0, 1_000).Select(i => Enqueue(_cluster.Nodes[i % 3], LongMs, ["x"])),
+        ];
         _cluster.RunFor(SoonMs);
         Assert.Equal(before, CommandsSent());
         for (int done = 1; done <= 5; done++)
@@ -83,7 +87,11 @@ public sealed class FullQueueTests
         _cluster.RunFor(SoonMs); // A node that still saw free capacity would try immediately.
         long before = CommandsSent();
         using var callerGone = new CancellationTokenSource();
-        Task<CommandOutcome>[] calls = [.. _cluster.Nodes.Select(node => Enqueue(node, 2_000, ["x"])), .. _cluster.Nodes.Select(node => Enqueue(node, LongMs, ["y"], callerGone: callerGone.Token))];
+        Task<CommandOutcome>[] calls =
+        [
+            .. _cluster.Nodes.Select(node => Enqueue(node, 2_000, ["x"])),
+            .. _cluster.Nodes.Select(node => Enqueue(node, LongMs, ["y"], callerGone: callerGone.Token)),
+        ];
         _cluster.RunFor(1_000);
         Assert.DoesNotContain(calls, call => call.IsCompleted);
         callerGone.Cancel();
@@ -91,7 +99,9 @@ public sealed class FullQueueTests
         Assert.All(calls[3..], call => Assert.Equal(OutcomeKind.NotApplied, call.Result.Kind));
         Assert.Equal(before, CommandsSent());
         _cluster.RunFor(1_000);
-        Assert.All(calls[..3], call => Assert.Equal((OutcomeKind.Applied, ResultCode.QueueFull), (call.Result.Kind, call.Result.Code)));
+        Assert.All(calls[..3], call =>
+            Assert.Equal((OutcomeKind.Applied, ResultCode.QueueFull), (call.Result.Kind, call.Result.Code))
+        );
         Assert.Equal(["0", "1"], FinishJobs(_cluster.Nodes[0], 10));
         Assert.Empty(FinishJobs(_cluster.Nodes[0], 10));
     }
@@ -106,10 +116,15 @@ public sealed class FullQueueTests
         Await(Enqueue(leader, 0, ["0", "1"]));
         List<SimulatedNode> others = _cluster.Nodes.FindAll(node => node != leader);
         List<Task<CommandOutcome>> calls = [.. others.Select(node => Enqueue(node, LongMs, ["x"]))];
-        if (!isLost) calls.Add(Enqueue(leader, LongMs, ["x"]));
+        if (!isLost)
+            calls.Add(Enqueue(leader, LongMs, ["x"]));
         _cluster.RunFor(SoonMs);
-        if (isLost) _cluster.Crash(leader, CrashMode.ProcessDeath);
-        else leader.Node!.Parts.Replica.Post(now => leader.Node.Parts.Replica.Shard(Shard).Raft.TransferLeadership(others[0].Id, now / 1000));
+        if (isLost)
+            _cluster.Crash(leader, CrashMode.ProcessDeath);
+        else
+            leader.Node!.Parts.Replica.Post(now =>
+                leader.Node.Parts.Replica.Shard(Shard).Raft.TransferLeadership(others[0].Id, now / 1000)
+            );
         _cluster.RunUntil(() => _cluster.Leader() is { } next && next != leader, "another node leads");
         _cluster.RunFor(SoonMs);
         Assert.DoesNotContain(calls, call => call.IsCompleted);
@@ -137,13 +152,15 @@ public sealed class FullQueueTests
             (JobId job, ulong fence, _) = TestCommands.Grants(Lease(leader, 1))[0];
             Task<CommandOutcome> ack = leader.Node!.SubmitAsync(Shard, CommandType.Ack, TestCommands.Ack(job, fence)).AsTask();
             long until = _cluster.Clock.MonotonicMicroseconds + afterMicroseconds;
-            while (_cluster.Clock.MonotonicMicroseconds < until) _cluster.Step(until);
+            while (_cluster.Clock.MonotonicMicroseconds < until)
+                _cluster.Step(until);
             Task<CommandOutcome> nonWaiting = Enqueue(leader, 0, ["x"]);
             _cluster.RunFor(SoonMs);
             Assert.True(ack.IsCompleted);
             bool isTaken = Await(nonWaiting).Code == ResultCode.Ok;
             Assert.Equal(isTaken, !waiting.IsCompleted);
-            if (isTaken) taken++;
+            if (isTaken)
+                taken++;
             FinishJobs(leader, 10);
             Assert.True(waiting.IsCompletedSuccessfully);
             Assert.Equal(ResultCode.Ok, Await(waiting).Code);
@@ -164,7 +181,11 @@ public sealed class FullQueueTests
         // A node that has not applied the first enqueue would wait for capacity and learn the result only at the end of its wait.
         _cluster.RunFor(SoonMs);
         CommandOutcome again = Await(Enqueue(_cluster.Nodes[2], LongMs, ["0", "1"], key: 7));
-        Assert.True(CommandResultReader.TryRead(again.Result.Span, out CommandResultReader result) && result.Replayed && result.Index == first.Index);
+        Assert.True(
+            CommandResultReader.TryRead(again.Result.Span, out CommandResultReader result)
+                && result.Replayed
+                && result.Index == first.Index
+        );
         List<Task<CommandOutcome>> calls = _cluster.Nodes.ConvertAll(node => Enqueue(node, LongMs, ["x"]));
         _cluster.RunFor(SoonMs);
         Assert.DoesNotContain(calls, call => call.IsCompleted);
@@ -187,7 +208,11 @@ public sealed class FullQueueTests
     public void ARepeatedRequestGetsTheResultOfTheFirst()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
-        Task<CommandOutcome>[] calls = [Enqueue(_cluster.Nodes[1], 1_000, ["x"], key: 9), Enqueue(_cluster.Nodes[2], 1_000, ["x"], key: 9)];
+        Task<CommandOutcome>[] calls =
+        [
+            Enqueue(_cluster.Nodes[1], 1_000, ["x"], key: 9),
+            Enqueue(_cluster.Nodes[2], 1_000, ["x"], key: 9),
+        ];
         _cluster.RunFor(SoonMs);
         FinishJobs(_cluster.Nodes[0], 1);
         Assert.Contains(calls, call => call.IsCompleted);
@@ -203,12 +228,18 @@ public sealed class FullQueueTests
         Assert.Equal(["1", "x"], FinishJobs(_cluster.Nodes[0], 10));
     }
 
-    private long CommandsSent() => _cluster.Nodes.Sum(node => (long)(node.Node!.Parts.Shared.LastRequestNumber - node.Node.Parts.Shared.FirstNumber));
+    private long CommandsSent() =>
+        _cluster.Nodes.Sum(node => (long)(node.Node!.Parts.Shared.LastRequestNumber - node.Node.Parts.Shared.FirstNumber));
 
     private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "an answer");
 
-    private static Task<CommandOutcome> Enqueue(SimulatedNode at, long waitMs, string[] payloads, byte key = 0, CancellationToken callerGone = default) =>
-        at.Node!.EnqueueAsync(Shard, [.. "work"u8], Body(payloads, key), waitMs, callerGone).AsTask();
+    private static Task<CommandOutcome> Enqueue(
+        SimulatedNode at,
+        long waitMs,
+        string[] payloads,
+        byte key = 0,
+        CancellationToken callerGone = default
+    ) => at.Node!.EnqueueAsync(Shard, [.. "work"u8], Body(payloads, key), waitMs, callerGone).AsTask();
 
     private static byte[] Body(string[] payloads, byte key)
     {
@@ -217,7 +248,8 @@ public sealed class FullQueueTests
         byte[] hash = [.. Enumerable.Repeat(key, CommandEnvelope.HashBytes)];
         CommandEnvelope envelope = key == 0 ? default : new CommandEnvelope { ScopedKey = hash, BodyHash = hash };
         EnqueueCommand.WriteStart(writer, envelope, "work"u8, single: false, payloads.Length);
-        foreach (string payload in payloads) new JobSpec { PayloadKind = PayloadKind.Json, Payload = Encoding.UTF8.GetBytes(payload) }.Write(writer);
+        foreach (string payload in payloads)
+            new JobSpec { PayloadKind = PayloadKind.Json, Payload = Encoding.UTF8.GetBytes(payload) }.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }
 
@@ -232,7 +264,10 @@ public sealed class FullQueueTests
         writer.WriteString(Encoding.UTF8.GetBytes(onFull));
         using var body = new PooledBuffer();
         PutQueueCommand.Write(new MessagePackWriter(body), default, "work"u8, replaceAll: true, settings.WrittenSpan);
-        Assert.Equal(ResultCode.Ok, Await(_cluster.Nodes[0].Node!.SubmitAsync(Shard, CommandType.PutQueue, body.WrittenSpan).AsTask()).Code);
+        Assert.Equal(
+            ResultCode.Ok,
+            Await(_cluster.Nodes[0].Node!.SubmitAsync(Shard, CommandType.PutQueue, body.WrittenSpan).AsTask()).Code
+        );
     }
 
     /// <summary>Finishes at most the given number of jobs, and waits until the freed capacity is available.</summary>

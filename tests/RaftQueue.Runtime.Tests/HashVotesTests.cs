@@ -7,7 +7,11 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class HashVotesTests
 {
     private static readonly MemberInfo[] Five =
-        [.. Enumerable.Range(1, 5).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), $"n{id}:1", $"http://n{id}"))];
+    [
+        .. Enumerable
+            .Range(1, 5)
+            .Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), $"n{id}:1", $"http://n{id}")),
+    ];
 
     /// <summary>Checks the verdict for each combination of reported hashes.</summary>
     /// <param name="voters">The number of voters. Node 1 is the local node.</param>
@@ -33,7 +37,8 @@ public sealed class HashVotesTests
         var votes = new HashVotes();
         for (int i = 1; i < voters; i++)
         {
-            if (reported[i] != '.') votes.Add(new NodeId(i + 1), reported[i]);
+            if (reported[i] != '.')
+                votes.Add(new NodeId(i + 1), reported[i]);
         }
 
         Assert.Equal(expected, votes.Evaluate(new NodeId(1), reported[0], Five[..voters]).ToString());

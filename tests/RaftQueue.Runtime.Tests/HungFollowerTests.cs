@@ -22,7 +22,11 @@ public sealed class HungFollowerTests
 
         // Only the leader and one follower write this entry, which is two of five.
         ValueTask<CommandOutcome> open = cluster.EnqueueAsync(leader, "work", "2");
-        cluster.RunUntil(() => cluster.Leader() is { } now && others[1..].Contains(now), "one of the three healthy followers leads", 10_000);
+        cluster.RunUntil(
+            () => cluster.Leader() is { } now && others[1..].Contains(now),
+            "one of the three healthy followers leads",
+            10_000
+        );
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(others[2], "work", "3").Kind);
         cluster.Await(open, "the first leader's request completes");
     }

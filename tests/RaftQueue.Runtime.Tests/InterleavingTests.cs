@@ -31,7 +31,8 @@ public sealed class InterleavingTests
         int emptyResponses = 0;
         cluster.Network.Sent = (_, _, kind, _, payload) =>
         {
-            if (kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.LeaseEmpty) emptyResponses++;
+            if (kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.LeaseEmpty)
+                emptyResponses++;
         };
         cluster.Network.Disconnect(leader.Id, follower.Id);
         cluster.RunUntil(() => emptyResponses > 0, "the repeated request gets an empty response", 1_000);
@@ -52,7 +53,8 @@ public sealed class InterleavingTests
         var replies = new List<byte[]>();
         cluster.Network.Sent = (from, _, kind, _, payload) =>
         {
-            if (from == leader.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.ReadIndexReply) replies.Add(payload.ToArray());
+            if (from == leader.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.ReadIndexReply)
+                replies.Add(payload.ToArray());
         };
         Assert.True(cluster.Await(Read(follower), "a read before the restart").Decided);
         byte[] late = Assert.Single(replies);
@@ -131,7 +133,8 @@ public sealed class InterleavingTests
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         LeaseCommand.WriteStart(writer, default, queues.Length);
-        foreach (string queue in queues) writer.WriteString(System.Text.Encoding.UTF8.GetBytes(queue));
+        foreach (string queue in queues)
+            writer.WriteString(System.Text.Encoding.UTF8.GetBytes(queue));
         LeaseCommand.WriteEnd(writer, maxJobs, 60_000, "tester"u8, 0, 8 << 20);
         return buffer.WrittenSpan.ToArray();
     }

@@ -15,18 +15,23 @@ public sealed class JobTimesTests
         using var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, _) =>
         {
-            if (instrument.Name.StartsWith("raftqueue.job.", StringComparison.Ordinal)) listener.EnableMeasurementEvents(instrument);
+            if (instrument.Name.StartsWith("raftqueue.job.", StringComparison.Ordinal))
+                listener.EnableMeasurementEvents(instrument);
         };
-        listener.SetMeasurementEventCallback<double>((instrument, seconds, tags, _) =>
-        {
-            if (tags[0].Value is "measured-once") measured.Add((instrument.Name, Math.Round(seconds)));
-        });
+        listener.SetMeasurementEventCallback<double>(
+            (instrument, seconds, tags, _) =>
+            {
+                if (tags[0].Value is "measured-once")
+                    measured.Add((instrument.Name, Math.Round(seconds)));
+            }
+        );
         listener.Start();
 
         var cluster = new SimulatedCluster(3, 1, seed: 61);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        for (int i = 0; i < 5; i++) cluster.Enqueue(leader, "measured-once", "0");
+        for (int i = 0; i < 5; i++)
+            cluster.Enqueue(leader, "measured-once", "0");
         cluster.RunFor(3_000);
         CommandOutcome leased = cluster.Await(cluster.LeaseAsync(leader, "measured-once", 5, waitMs: 0), "jobs");
         cluster.RunFor(7_000);

@@ -7,7 +7,10 @@ namespace RaftQueue.Runtime.Tests;
 
 public sealed class LeaderClockTests
 {
-    private static readonly MemberInfo[] Voters = [.. Enumerable.Range(1, 3).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), "peer", "http"))];
+    private static readonly MemberInfo[] Voters =
+    [
+        .. Enumerable.Range(1, 3).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), "peer", "http")),
+    ];
 
     private readonly FakeClock _true = new();
     private readonly SimulatedClock _own;
@@ -66,7 +69,10 @@ public sealed class LeaderClockTests
     [Fact]
     public void TwoOfFiveNodesCannotStepTheClock()
     {
-        MemberInfo[] five = [.. Enumerable.Range(1, 5).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), "peer", "http"))];
+        MemberInfo[] five =
+        [
+            .. Enumerable.Range(1, 5).Select(id => new MemberInfo(new NodeId(id), new Incarnation((ulong)id), "peer", "http")),
+        ];
         ObservePeers(0);
         _clock.Start(0, five);
         ObservePeers(60_000);

@@ -27,8 +27,14 @@ public sealed class LongPollTests
         cluster.Enqueue(leader, "work", "1");
         long woken = cluster.Clock.MonotonicMicroseconds;
         cluster.RunUntil(() => waiting.IsCompleted, "the lease is granted");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - woken < 10_000, "the lease must be granted within a few network round trips");
-        Assert.Equal("1", Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(waiting), "the grant"))).Payload);
+        Assert.True(
+            cluster.Clock.MonotonicMicroseconds - woken < 10_000,
+            "the lease must be granted within a few network round trips"
+        );
+        Assert.Equal(
+            "1",
+            Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(waiting), "the grant"))).Payload
+        );
     }
 
     [Fact]
@@ -53,9 +59,14 @@ public sealed class LongPollTests
         cluster.StartAll();
         cluster.AwaitLeader(0);
         cluster.AwaitLeader(1);
-        foreach (SimulatedNode node in cluster.Nodes) _ = cluster.LeaseAsync(node, $"queue-{node.Id}", 1, waitMs: 20_000).AsTask();
+        foreach (SimulatedNode node in cluster.Nodes)
+            _ = cluster.LeaseAsync(node, $"queue-{node.Id}", 1, waitMs: 20_000).AsTask();
         cluster.RunFor(1_000);
-        foreach (SimulatedNode node in cluster.Nodes) Assert.Equal(["queue-1", "queue-2", "queue-3"], Queues(cluster.Await(Request(node, default), "the list of waiting requests")));
+        foreach (SimulatedNode node in cluster.Nodes)
+            Assert.Equal(
+                ["queue-1", "queue-2", "queue-3"],
+                Queues(cluster.Await(Request(node, default), "the list of waiting requests"))
+            );
 
         // An unresponsive node is awaited only until the caller cancels.
         cluster.Network.Isolate(new NodeId(3));
@@ -66,7 +77,8 @@ public sealed class LongPollTests
         cancellation.Cancel();
         Assert.Equal(["queue-1", "queue-2"], Queues(cluster.Await(request, "the partial list")));
 
-        static ValueTask<ReadOnlyMemory<byte>[]> Request(SimulatedNode node, CancellationToken cancellation) => new(node.Node!.WaitingLeasesAsync(cancellation));
+        static ValueTask<ReadOnlyMemory<byte>[]> Request(SimulatedNode node, CancellationToken cancellation) =>
+            new(node.Node!.WaitingLeasesAsync(cancellation));
     }
 
     /// <summary>Returns the first queue of each lease command.</summary>
@@ -101,7 +113,10 @@ public sealed class LongPollTests
         cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         Assert.False(request.IsCompleted);
         cluster.Network.Heal();
-        Assert.Equal("1", Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(request), "an answer"))).Payload);
+        Assert.Equal(
+            "1",
+            Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(request), "an answer"))).Payload
+        );
     }
 
     [Fact]
@@ -147,19 +162,30 @@ public sealed class LongPollTests
         var cluster = new SimulatedCluster(3, 1, seed: 38);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        for (int i = 0; i < 25; i++) cluster.Await(cluster.EnqueueAsync(leader, "work", $"{i}", delayMs: 60_000 + i), "a scheduled job");
+        for (int i = 0; i < 25; i++)
+            cluster.Await(cluster.EnqueueAsync(leader, "work", $"{i}", delayMs: 60_000 + i), "a scheduled job");
         cluster.RunFor(100);
         LogIndex before = leader.Node!.Status().Shards[0].LastIndex;
-        List<Task<CommandOutcome>> requests = [.. Enumerable.Range(0, 10).Select(_ =>
-            cluster.LeaseAsync(leader, "work", 5, waitMs: 60_000, pullAheadMs: 120_000).AsTask())];
-        cluster.RunUntil(() => requests.Count(task => task.IsCompleted) == 5, "all requests for which there are jobs are granted");
+        List<Task<CommandOutcome>> requests =
+        [
+            .. Enumerable
+                .Range(0, 10)
+                .Select(_ => cluster.LeaseAsync(leader, "work", 5, waitMs: 60_000, pullAheadMs: 120_000).AsTask()),
+        ];
+        cluster.RunUntil(
+            () => requests.Count(task => task.IsCompleted) == 5,
+            "all requests for which there are jobs are granted"
+        );
         cluster.RunFor(100);
         Assert.InRange(leader.Node.Status().Shards[0].LastIndex.Value - before.Value, 1, 3);
         for (int i = 0; i < 5; i++)
         {
             Assert.Equal(
                 Enumerable.Range(5 * i, 5).Select(job => $"{job}"),
-                TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(requests[i]), "a grant")).Select(grant => grant.Payload));
+                TestCommands
+                    .Grants(cluster.Await(new ValueTask<CommandOutcome>(requests[i]), "a grant"))
+                    .Select(grant => grant.Payload)
+            );
         }
 
         LogIndex after = leader.Node.Status().Shards[0].LastIndex;
@@ -174,15 +200,23 @@ public sealed class LongPollTests
         var cluster = new SimulatedCluster(3, 1, seed: 39);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        for (int i = 0; i < 4; i++) cluster.Await(cluster.EnqueueAsync(leader, "work", $"{i}", delayMs: 60_000 + (10_000 * i)), "a scheduled job");
+        for (int i = 0; i < 4; i++)
+            cluster.Await(cluster.EnqueueAsync(leader, "work", $"{i}", delayMs: 60_000 + (10_000 * i)), "a scheduled job");
         byte[] near = TestCommands.Lease("work"u8, 1_000, 60_000, pullAheadMs: 61_000);
         byte[] far = TestCommands.Lease("work"u8, 1_000, 60_000, pullAheadMs: 120_000);
-        Task<CommandOutcome> first = leader.Node!.LeaseAsync([new LeaseSegment(new ShardId(0), near)], 60_000, CancellationToken.None).AsTask();
-        Task<CommandOutcome> second = leader.Node.LeaseAsync([new LeaseSegment(new ShardId(0), far)], 60_000, CancellationToken.None).AsTask();
+        Task<CommandOutcome> first = leader
+            .Node!.LeaseAsync([new LeaseSegment(new ShardId(0), near)], 60_000, CancellationToken.None)
+            .AsTask();
+        Task<CommandOutcome> second = leader
+            .Node.LeaseAsync([new LeaseSegment(new ShardId(0), far)], 60_000, CancellationToken.None)
+            .AsTask();
         cluster.RunUntil(() => first.IsCompleted, "the first request is granted");
         long granted = cluster.Clock.MonotonicMicroseconds;
         cluster.RunUntil(() => second.IsCompleted, "the remaining jobs are granted");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - granted < 8_000, "the second grant must not wait for the next timer check");
+        Assert.True(
+            cluster.Clock.MonotonicMicroseconds - granted < 8_000,
+            "the second grant must not wait for the next timer check"
+        );
     }
 
     [Fact]
@@ -263,7 +297,10 @@ public sealed class LongPollTests
         byte[] body = TestCommands.Lease("work"u8, 1, 60_000, key: 7);
         foreach (SimulatedNode node in new[] { leader, leader, follower })
         {
-            CommandOutcome outcome = cluster.Await(node.Node!.LeaseAsync([new LeaseSegment(default, body)], 0, default), "a lease");
+            CommandOutcome outcome = cluster.Await(
+                node.Node!.LeaseAsync([new LeaseSegment(default, body)], 0, default),
+                "a lease"
+            );
             Assert.Equal("1", Assert.Single(TestCommands.Grants(outcome)).Payload);
         }
     }
@@ -275,13 +312,19 @@ public sealed class LongPollTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         byte[] body = TestCommands.Lease("work"u8, 1, 60_000, key: 7);
-        List<Task<CommandOutcome>> both = [.. cluster.Nodes.Take(2).Select(node =>
-            node.Node!.LeaseAsync([new LeaseSegment(default, body)], 60_000, default).AsTask())];
+        List<Task<CommandOutcome>> both =
+        [
+            .. cluster
+                .Nodes.Take(2)
+                .Select(node => node.Node!.LeaseAsync([new LeaseSegment(default, body)], 60_000, default).AsTask()),
+        ];
         cluster.RunFor(500);
         cluster.Enqueue(leader, "work", "1");
         cluster.RunFor(200);
         Assert.All(both, task => Assert.True(task.IsCompleted));
-        Assert.All(both, task => Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(task), "a lease"))));
+        Assert.All(both, task =>
+            Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(task), "a lease")))
+        );
     }
 
     [Fact]
@@ -306,7 +349,8 @@ public sealed class LongPollTests
         SimulatedNode leader = cluster.AwaitLeader();
         Task<CommandOutcome> waiting = cluster.LeaseAsync(leader, "work", 1, waitMs: 60_000).AsTask();
         cluster.RunFor(500);
-        foreach (SimulatedNode other in cluster.Nodes.FindAll(node => node != leader)) cluster.Crash(other, CrashMode.ProcessDeath);
+        foreach (SimulatedNode other in cluster.Nodes.FindAll(node => node != leader))
+            cluster.Crash(other, CrashMode.ProcessDeath);
         Task stopped = leader.Node!.StopAsync(TimeSpan.FromSeconds(30));
         cluster.RunUntil(() => waiting.IsCompleted, "the wait ends", 3_000);
         Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "an answer").Kind);
@@ -324,7 +368,8 @@ public sealed class LongPollTests
         for (int i = 0; i < 70; i++)
         {
             var others = new List<Task<CommandOutcome>>();
-            for (int j = 0; j < 1_000; j++) others.Add(cluster.EnqueueAsync(node, "other", "1").AsTask());
+            for (int j = 0; j < 1_000; j++)
+                others.Add(cluster.EnqueueAsync(node, "other", "1").AsTask());
             cluster.RunUntil(() => others.TrueForAll(task => task.IsCompleted), "the other requests complete");
         }
 

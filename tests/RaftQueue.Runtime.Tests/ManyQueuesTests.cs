@@ -16,12 +16,14 @@ public sealed class ManyQueuesTests
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
         List<Task<CommandOutcome>> waiting = [];
-        for (int i = 0; i < 20; i++) waiting.Add(Wait(follower, Names(i, 200)));
+        for (int i = 0; i < 20; i++)
+            waiting.Add(Wait(follower, Names(i, 200)));
         cluster.RunFor(500);
         int refused = waiting.Count(task => task.IsCompleted);
         Assert.InRange(refused, 10, 18);
         Assert.All(waiting.Where(task => task.IsCompleted), task =>
-            Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(new ValueTask<CommandOutcome>(task), "an answer").Reason));
+            Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(new ValueTask<CommandOutcome>(task), "an answer").Reason)
+        );
 
         Task<CommandOutcome> other = Wait(follower, ["work"]);
         cluster.RunFor(500);
@@ -62,7 +64,8 @@ public sealed class ManyQueuesTests
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.Await(cluster.EnqueueAsync(leader, "late", "1", delayMs: 10_000), "a scheduled job");
         List<Task<CommandOutcome>> waiting = [];
-        for (int i = 0; i < 45; i++) waiting.Add(Wait(leader, Names(i, 1000), pullAheadMs: 5_000));
+        for (int i = 0; i < 45; i++)
+            waiting.Add(Wait(leader, Names(i, 1000), pullAheadMs: 5_000));
         Task<CommandOutcome> last = Wait(leader, ["late"], pullAheadMs: 5_000);
         cluster.RunFor(4_500);
         Assert.False(last.IsCompleted);
@@ -75,5 +78,6 @@ public sealed class ManyQueuesTests
     private static string[] Names(int first, int count) => [.. Enumerable.Range(0, count).Select(i => $"q{first}-{i}")];
 
     private static Task<CommandOutcome> Wait(SimulatedNode at, string[] queues, long pullAheadMs = 0) =>
-        at.Node!.LeaseAsync([new LeaseSegment(Shard, TestCommands.Lease(queues, pullAheadMs))], 20_000, CancellationToken.None).AsTask();
+        at.Node!.LeaseAsync([new LeaseSegment(Shard, TestCommands.Lease(queues, pullAheadMs))], 20_000, CancellationToken.None)
+            .AsTask();
 }

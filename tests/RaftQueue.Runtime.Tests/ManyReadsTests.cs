@@ -43,12 +43,21 @@ public sealed class ManyReadsTests
         cluster.Enqueue(leader, "work", "1");
         NodeShared shared = leader.Node!.Parts.Shared;
         var turns = new HashSet<long>();
-        List<Task<ReadOutcome>> reads = [.. Enumerable.Range(0, 40).Select(_ => leader.Node.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, (_, _, _) =>
-        {
-            turns.Add(shared.ApplyBusySinceMicroseconds);
-            cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
-            return true;
-        }).AsTask())];
+        List<Task<ReadOutcome>> reads =
+        [
+            .. Enumerable
+                .Range(0, 40)
+                .Select(_ =>
+                    leader
+                        .Node.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, (_, _, _) =>
+                        {
+                            turns.Add(shared.ApplyBusySinceMicroseconds);
+                            cluster.Clock.AdvanceTo(cluster.Clock.MonotonicMicroseconds + 3_000);
+                            return true;
+                        })
+                        .AsTask()
+                ),
+        ];
         cluster.RunUntil(() => reads.TrueForAll(read => read.IsCompleted), "all reads complete");
         Assert.InRange(turns.Count, 15, 40);
     }

@@ -21,7 +21,8 @@ public sealed class NamedLimitClusterTests : IDisposable
     public NamedLimitClusterTests()
     {
         _cluster.StartAll();
-        for (int shard = 0; shard < Shards; shard++) _cluster.AwaitLeader(shard);
+        for (int shard = 0; shard < Shards; shard++)
+            _cluster.AwaitLeader(shard);
         _cluster.RunFor(500);
     }
 
@@ -38,12 +39,14 @@ public sealed class NamedLimitClusterTests : IDisposable
     {
         SetLimit(Api, new Limit(3, null, IsClusterWide: true));
         string queue = Fill(shard: 1, 20, isQueueWide ? [] : [Api]);
-        if (isQueueWide) SetQueueLimits(queue, Api);
+        if (isQueueWide)
+            SetQueueLimits(queue, Api);
         for (int poll = 0; poll < 4; poll++)
         {
             var grants = TestCommands.Grants(Await(Lease(queue, maxJobs: 5, waitMs: 0)));
             Assert.Equal(3, grants.Count);
-            foreach ((JobId job, ulong fence, _) in grants) Submit(ShardOf(queue), CommandType.Ack, TestCommands.Ack(job, fence));
+            foreach ((JobId job, ulong fence, _) in grants)
+                Submit(ShardOf(queue), CommandType.Ack, TestCommands.Ack(job, fence));
             _cluster.RunFor(2000);
         }
     }
@@ -68,7 +71,12 @@ public sealed class NamedLimitClusterTests : IDisposable
     [InlineData(10, new[] { 1, 2 }, 1, 1, 0)]
     [Trait("Category", "Long")]
     public void AClusterRateIsReachedFromAnyShardAndNeverExceeded(
-        int perSecond, int[] shards, int workers, int maxJobs, long waitMs)
+        int perSecond,
+        int[] shards,
+        int workers,
+        int maxJobs,
+        long waitMs
+    )
     {
         const int Seconds = 4;
         SetLimit(Api, new Limit(null, new RateLimit(perSecond, 1000, perSecond / 10), IsClusterWide: true));
@@ -78,11 +86,14 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.InRange(_startsMs.Count, perSecond * Seconds * 9 / 10, perSecond * Seconds);
         Assert.All(_workers, worker => Assert.NotEqual(0, worker.Started));
         // A worker learns of a start up to a few milliseconds after the log has it.
-        Assert.All(
-            _startsMs.Zip(_startsMs.Skip(perSecond)), pair => Assert.InRange(pair.Second - pair.First, 995, long.MaxValue));
+        Assert.All(_startsMs.Zip(_startsMs.Skip(perSecond)), pair =>
+            Assert.InRange(pair.Second - pair.First, 995, long.MaxValue)
+        );
     }
 
-    /// <summary>Messages between nodes take up to 6 ms, so borrowing one permit at a time would reach only a fraction of the rate.</summary>
+    /// <summary>
+    /// Messages between nodes take up to 6 ms, so borrowing one permit at a time would reach only a fraction of the rate.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(10_000)]
@@ -143,20 +154,23 @@ public sealed class NamedLimitClusterTests : IDisposable
     {
         string[] limits = [NameIn(first, "a"), NameIn(second, "b")];
         int[] shards = [first, second];
-        foreach (string limit in limits) SetLimit(limit, new Limit(1, null, IsClusterWide: true));
+        foreach (string limit in limits)
+            SetLimit(limit, new Limit(1, null, IsClusterWide: true));
         for (int side = 0; side < 2; side++)
         {
             for (int round = 0; round < 5; round++)
             {
                 Fill(shards[side], 1, limits);
-                if (withSingles) Fill(shards[side], 3, [limits[side]]);
+                if (withSingles)
+                    Fill(shards[side], 3, [limits[side]]);
             }
 
             AddWorkers(NameIn(shards[side], "q"), workers: 2, maxJobs: 1, waitMs: 2000, runMs: 50);
         }
 
         int jobs = withSingles ? 40 : 10;
-        for (int seconds = 0; seconds < 20 && _startsMs.Count < jobs; seconds++) Work(1000);
+        for (int seconds = 0; seconds < 20 && _startsMs.Count < jobs; seconds++)
+            Work(1000);
         Assert.Equal(jobs, _startsMs.Count);
     }
 
@@ -183,7 +197,8 @@ public sealed class NamedLimitClusterTests : IDisposable
         {
             Work(2000);
             CommandOutcome outcome = Await(Lease(queue, maxJobs: 1, waitMs: 0));
-            if (outcome.Code == ResultCode.Empty) continue;
+            if (outcome.Code == ResultCode.Empty)
+                continue;
             (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(outcome));
             Submit(ShardOf(queue), CommandType.Ack, TestCommands.Ack(job, fence));
             polled++;
@@ -205,7 +220,8 @@ public sealed class NamedLimitClusterTests : IDisposable
     {
         using var body = new PooledBuffer();
         PutLimitCommand.Write(new MessagePackWriter(body), default, Encoding.UTF8.GetBytes(name), limit);
-        foreach (ShardId shard in Node.Shards) Submit(shard, CommandType.PutLimit, body.WrittenSpan);
+        foreach (ShardId shard in Node.Shards)
+            Submit(shard, CommandType.PutLimit, body.WrittenSpan);
     }
 
     private void SetQueueLimits(string queue, params string[] limits)
@@ -214,7 +230,12 @@ public sealed class NamedLimitClusterTests : IDisposable
         new SettingsPatch { OtherDefaults = [("limits", limits)] }.Write(new MessagePackWriter(settings));
         using var body = new PooledBuffer();
         PutQueueCommand.Write(
-            new MessagePackWriter(body), default, Encoding.UTF8.GetBytes(queue), replaceAll: true, settings.WrittenSpan);
+            new MessagePackWriter(body),
+            default,
+            Encoding.UTF8.GetBytes(queue),
+            replaceAll: true,
+            settings.WrittenSpan
+        );
         Submit(ShardOf(queue), CommandType.PutQueue, body.WrittenSpan);
     }
 
@@ -225,7 +246,8 @@ public sealed class NamedLimitClusterTests : IDisposable
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
         EnqueueCommand.WriteStart(writer, default, Encoding.UTF8.GetBytes(queue), single: false, jobs);
-        for (int i = 0; i < jobs; i++) new PlainJob { Payload = "1", Limits = limits }.Write(writer);
+        for (int i = 0; i < jobs; i++)
+            new PlainJob { Payload = "1", Limits = limits }.Write(writer);
         Submit(ShardOf(queue), CommandType.Enqueue, body.WrittenSpan);
         return queue;
     }
@@ -235,14 +257,18 @@ public sealed class NamedLimitClusterTests : IDisposable
 
     private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "a response");
 
-    private Task<CommandOutcome> Lease(string queue, int maxJobs, long waitMs) => Node.LeaseAsync(
-        [new LeaseSegment(ShardOf(queue), TestCommands.Lease(Encoding.UTF8.GetBytes(queue), maxJobs, 60_000))],
-        waitMs,
-        default).AsTask();
+    private Task<CommandOutcome> Lease(string queue, int maxJobs, long waitMs) =>
+        Node.LeaseAsync(
+                [new LeaseSegment(ShardOf(queue), TestCommands.Lease(Encoding.UTF8.GetBytes(queue), maxJobs, 60_000))],
+                waitMs,
+                default
+            )
+            .AsTask();
 
     private void AddWorkers(string queue, int workers, int maxJobs, long waitMs, long runMs)
     {
-        for (int i = 0; i < workers; i++) _workers.Add(new Worker(queue, maxJobs, waitMs, runMs));
+        for (int i = 0; i < workers; i++)
+            _workers.Add(new Worker(queue, maxJobs, waitMs, runMs));
     }
 
     private void Work(long ms, Action? afterStep = null)
@@ -256,7 +282,8 @@ public sealed class NamedLimitClusterTests : IDisposable
 
     private void Step(Worker worker)
     {
-        if (worker.Call is { IsCompleted: false }) return;
+        if (worker.Call is { IsCompleted: false })
+            return;
         if (worker.Call is { Result: { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } outcome })
         {
             worker.Jobs.AddRange(TestCommands.Grants(outcome).Select(grant => (grant.Job, grant.Fence)));
@@ -266,11 +293,13 @@ public sealed class NamedLimitClusterTests : IDisposable
         }
 
         worker.Call = null;
-        if (NowMs < worker.DoneAtMs) return;
+        if (NowMs < worker.DoneAtMs)
+            return;
         foreach ((JobId job, ulong fence) in worker.Jobs)
             _ = Node.SubmitAsync(ShardOf(worker.Queue), CommandType.Ack, TestCommands.Ack(job, fence)).AsTask();
         worker.Jobs.Clear();
-        if (!worker.IsStopping) worker.Call = Lease(worker.Queue, worker.MaxJobs, worker.WaitMs);
+        if (!worker.IsStopping)
+            worker.Call = Lease(worker.Queue, worker.MaxJobs, worker.WaitMs);
     }
 
     private sealed record Worker(string Queue, int MaxJobs, long WaitMs, long RunMs)

@@ -21,8 +21,17 @@ public sealed class PageRepairTests
         int flipped = Corrupt(sender.Disk);
         long before = cluster.Network.TransferBytes;
         cluster.Start(receiver);
-        cluster.RunUntil(() => receiver.Node!.IsReady && receiver.Node.Status().Shards[0].AppliedIndex > LogIndex.Zero, "the empty node has the state", 60_000);
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
+        cluster.RunUntil(
+            () => receiver.Node!.IsReady && receiver.Node.Status().Shards[0].AppliedIndex > LogIndex.Zero,
+            "the empty node has the state",
+            60_000
+        );
+        cluster.RunUntil(
+            () => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean,
+            "the sender's pages are intact",
+            60_000,
+            everyMs: 50
+        );
         Assert.True(sender.Node is not null && !sender.Node.Completion.IsCompleted, "the sender must have kept running");
         Assert.Contains("a read for a peer found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes - before, 1, (48 + (2 * flipped)) * 200_000);
@@ -53,17 +62,30 @@ public sealed class PageRepairTests
         int flipped = Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
-        cluster.RunUntil(() => receiver.Node!.Status().Shards[0].Transfer is null && receiver.Node.IsReady, "the receiver has the pages from the leader", 60_000);
+        cluster.RunUntil(
+            () => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" },
+            "the sender found corruption and cannot reach a node with those pages",
+            60_000
+        );
+        cluster.RunUntil(
+            () => receiver.Node!.Status().Shards[0].Transfer is null && receiver.Node.IsReady,
+            "the receiver has the pages from the leader",
+            60_000
+        );
         int syncs = 0;
         var seen = new List<RepairStatus>();
         cluster.AfterStep = () =>
         {
-            if (sender.Node!.Status().Shards[0].Repair is { } status && (seen.Count == 0 || seen[^1] != status)) seen.Add(status);
+            if (sender.Node!.Status().Shards[0].Repair is { } status && (seen.Count == 0 || seen[^1] != status))
+                seen.Add(status);
         };
         sender.Disk.OnOperation = (operation, path) => syncs += operation == DiskOperation.DataSync && path == Checkpoint ? 1 : 0;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.RepairedPages: > 0 }, "all pages are repaired", 60_000);
+        cluster.RunUntil(
+            () => sender.Node!.Status().Shards[0] is { Repair: null, Checkpoint.RepairedPages: > 0 },
+            "all pages are repaired",
+            60_000
+        );
         Assert.Contains(seen, status => status is { Phase: "fetching", From.Value: > 0 });
         Assert.All(seen, status => Assert.InRange(status.PagesDone, 0, status.PagesNeeded));
         long repaired = sender.Node!.Status().Shards[0].Checkpoint.RepairedPages;
@@ -82,7 +104,12 @@ public sealed class PageRepairTests
         cluster.AwaitSameState();
         SimulatedNode node = cluster.Nodes.Find(each => each != cluster.AwaitLeader())!;
         int flipped = Corrupt(node.Disk);
-        cluster.RunUntil(() => CheckpointCheck.Check(node.Disk, Checkpoint, _ => { }).IsClean, "the node's pages are intact", 60_000, everyMs: 500);
+        cluster.RunUntil(
+            () => CheckpointCheck.Check(node.Disk, Checkpoint, _ => { }).IsClean,
+            "the node's pages are intact",
+            60_000,
+            everyMs: 500
+        );
         Assert.Contains("background scrub found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(node.Node!.Status().Shards[0].Checkpoint.RepairedPages, 1, flipped);
         Assert.False(node.Node.Completion.IsCompleted);
@@ -101,10 +128,16 @@ public sealed class PageRepairTests
         int refused = 0;
         sender.Disk.OnOperation = (operation, path) =>
         {
-            if (operation == DiskOperation.Create && path == Marker && refused++ < 2) throw new DiskException("open", path, 28);
+            if (operation == DiskOperation.Create && path == Marker && refused++ < 2)
+                throw new DiskException("open", path, 28);
         };
         cluster.Start(receiver);
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
+        cluster.RunUntil(
+            () => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean,
+            "the sender's pages are intact",
+            60_000,
+            everyMs: 50
+        );
         cluster.RunUntil(() => sender.Disk.FileExists(Marker), "the marker file exists", 60_000);
         Assert.Equal(3, refused);
         Assert.Contains("cannot create /data/shard-0/damaged: the disk is full", cluster.History, StringComparison.Ordinal);
@@ -124,14 +157,21 @@ public sealed class PageRepairTests
         SimulatedNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
         Load(cluster, 20); // The log now starts after a checkpoint on every node.
         cluster.AwaitSameState();
-        Assert.All(cluster.Nodes, node => Assert.True(node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).FirstIndex > new LogIndex(1)));
+        Assert.All(cluster.Nodes, node =>
+            Assert.True(node.Node!.Parts.Shared.Wal.Log(new ShardId(0)).FirstIndex > new LogIndex(1))
+        );
         cluster.Network.Isolate(others[0].Id);
-        for (int i = 0; i < 5; i++) Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "late", $"{i}").Kind);
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, CrashMode.ProcessDeath);
+        for (int i = 0; i < 5; i++)
+            Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "late", $"{i}").Kind);
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Crash(node, CrashMode.ProcessDeath);
         foreach (SimulatedNode node in new[] { leader, others[1] })
         {
-            if (isGone) node.Disk.Delete(Checkpoint);
-            else for (long place = 0; place < 2; place++) node.Disk.FlipBit(Checkpoint, (place * 4096) + 100, 3);
+            if (isGone)
+                node.Disk.Delete(Checkpoint);
+            else
+                for (long place = 0; place < 2; place++)
+                    node.Disk.FlipBit(Checkpoint, (place * 4096) + 100, 3);
             Assert.NotEmpty(DirectoryCheck.Check(node.Disk, "/data", _ => { }).Problems);
         }
 
@@ -139,7 +179,10 @@ public sealed class PageRepairTests
         cluster.StartAll();
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
-        CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "late", 10, waitMs: 0, leaseMs: 60_000), "a lease");
+        CommandOutcome lease = cluster.Await(
+            cluster.LeaseAsync(cluster.AwaitLeader(), "late", 10, waitMs: 0, leaseMs: 60_000),
+            "a lease"
+        );
         Assert.Equal(["0", "1", "2", "3", "4"], TestCommands.Grants(lease).Select(grant => grant.Payload));
     }
 
@@ -160,7 +203,12 @@ public sealed class PageRepairTests
         Assert.False(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean);
         Assert.False(sender.Node!.Completion.IsCompleted);
         cluster.Network.Heal();
-        cluster.RunUntil(() => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean, "the sender's pages are intact", 60_000, everyMs: 50);
+        cluster.RunUntil(
+            () => CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).IsClean,
+            "the sender's pages are intact",
+            60_000,
+            everyMs: 50
+        );
         Assert.True(sender.Disk.FileExists(Marker));
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
@@ -177,14 +225,23 @@ public sealed class PageRepairTests
         Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
         cluster.Start(receiver);
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" }, "the sender found corruption and cannot reach a node with those pages", 60_000);
+        cluster.RunUntil(
+            () => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" },
+            "the sender found corruption and cannot reach a node with those pages",
+            60_000
+        );
         long corruptedPages = sender.Node!.Status().Shards[0].Repair!.PagesNeeded;
         cluster.AfterStep = () => sender.Node!.Parts.Files.SetInDoubt(new ShardId(0), true);
         // The sender retries every ten seconds. By now the receiver may have the leader's state, including those pages.
         cluster.RunFor(15_000);
         cluster.AfterStep = null;
         cluster.Network.Heal();
-        cluster.RunUntil(() => sender.Node!.Status().Shards[0].Checkpoint.RepairedPages >= corruptedPages, "the corrupted pages that were found are repaired", 60_000, everyMs: 50);
+        cluster.RunUntil(
+            () => sender.Node!.Status().Shards[0].Checkpoint.RepairedPages >= corruptedPages,
+            "the corrupted pages that were found are repaired",
+            60_000,
+            everyMs: 50
+        );
     }
 
     /// <summary>
@@ -209,7 +266,8 @@ public sealed class PageRepairTests
         int flipped = 0;
         for (int offset = 8192; offset + 4096 <= content.Length; offset += 4096)
         {
-            if (content.AsSpan(offset + 512, 3000).IndexOfAnyExcept((byte)'x') >= 0 || payloads++ % 10 != 0) continue;
+            if (content.AsSpan(offset + 512, 3000).IndexOfAnyExcept((byte)'x') >= 0 || payloads++ % 10 != 0)
+                continue;
             disk.FlipBit(Checkpoint, offset + 1000, 3);
             flipped++;
         }

@@ -25,7 +25,8 @@ public sealed class PageRootTests
         SimulatedCluster cluster = Started(seed: 201);
         SimulatedNode victim = leader ? cluster.AwaitLeader() : cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         Flip(victim, 1);
-        for (int i = 0; i < 5; i++) Enqueue(cluster, "small");
+        for (int i = 0; i < 5; i++)
+            Enqueue(cluster, "small");
         cluster.AwaitSameState(); // The state hashes are equal.
         StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => RunUntilNextCheckpoint(cluster));
         Assert.Contains("page tree of the checkpoint at index", stopped.Message, StringComparison.Ordinal);
@@ -58,9 +59,11 @@ public sealed class PageRootTests
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
         };
-        foreach (SimulatedNode node in cluster.Nodes) Flip(node, (byte)node.Id.Value);
+        foreach (SimulatedNode node in cluster.Nodes)
+            Flip(node, (byte)node.Id.Value);
         SimulatedNode leader = cluster.AwaitLeader();
-        for (int i = 0; i < 12; i++) _ = cluster.EnqueueAsync(leader, "work", Big).AsTask();
+        for (int i = 0; i < 12; i++)
+            _ = cluster.EnqueueAsync(leader, "work", Big).AsTask();
         cluster.RunFor(10_000);
         Assert.NotEmpty(stopped);
         Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMarker)));
@@ -69,8 +72,10 @@ public sealed class PageRootTests
         // determine which state is correct.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
-            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning)) AssertServesNoRequests(cluster, node);
-            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => !node.IsRunning)) cluster.Start(node);
+            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning))
+                AssertServesNoRequests(cluster, node);
+            foreach (SimulatedNode node in cluster.Nodes.FindAll(node => !node.IsRunning))
+                cluster.Start(node);
             cluster.RunFor(10_000);
         }
 
@@ -91,7 +96,8 @@ public sealed class PageRootTests
         Assert.Equal("its state differs from other voters'", leader.Node!.Parts.Replica.Shards[0].Raft.LastStepDownReason);
         Assert.Contains("no majority is known to agree on any", cluster.History, StringComparison.Ordinal);
         cluster.RunUntil(() => cluster.Leader() is not null, "one of them leads and can replicate the log to the third node");
-        foreach (SimulatedNode node in new[] { leader, diverged }) AssertServesNoRequests(cluster, node);
+        foreach (SimulatedNode node in new[] { leader, diverged })
+            AssertServesNoRequests(cluster, node);
 
         StateDivergedException? stopped = null;
         cluster.NodeFailed = (node, exception) =>
@@ -157,7 +163,8 @@ public sealed class PageRootTests
         for (int i = 0; i < 10 && cluster.Leader() != third && stopped.Count == 0; i++)
         {
             cluster.RunFor(500);
-            if (cluster.Leader() is { } other && other != third) other.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), third.Id));
+            if (cluster.Leader() is { } other && other != third)
+                other.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), third.Id));
             cluster.RunFor(500);
         }
 
@@ -227,7 +234,8 @@ public sealed class PageRootTests
             if (from == node.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.CheckpointRoots)
             {
                 var indexes = new List<long>();
-                for (int at = 1; at < payload.Length; at += 16) indexes.Add(BinaryPrimitives.ReadInt64LittleEndian(payload[at..]));
+                for (int at = 1; at < payload.Length; at += 16)
+                    indexes.Add(BinaryPrimitives.ReadInt64LittleEndian(payload[at..]));
                 reported.Add([.. indexes]);
             }
         };
@@ -258,7 +266,9 @@ public sealed class PageRootTests
     /// Makes the leader differ from one follower at a position that the third node skips because it is still writing a
     /// checkpoint.
     /// </summary>
-    internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) CauseDisagreementAtSkippedPosition(SimulatedCluster cluster)
+    internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) CauseDisagreementAtSkippedPosition(
+        SimulatedCluster cluster
+    )
     {
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode third = cluster.Nodes.Find(node => node != leader)!;
@@ -314,7 +324,9 @@ public sealed class PageRootTests
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(node, "work", 1, waitMs: 0), "a lease");
         Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.NoLeader), (lease.Kind, lease.Reason));
         ReadOutcome read = cluster.Await(
-            node.Node!.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, static (_, _, _) => true), "a read");
+            node.Node!.ReadAsync(new ShardId(0), ReadConsistency.Linearizable, 0, static (_, _, _) => true),
+            "a read"
+        );
         Assert.False(read.Decided);
     }
 

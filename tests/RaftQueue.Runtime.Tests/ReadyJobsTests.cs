@@ -31,12 +31,14 @@ public sealed class ReadyJobsTests
             // "critical" in the meantime.
             _ = cluster.EnqueueAsync(leader, "default", "0").AsTask();
             RunForMicroseconds(cluster, afterMicroseconds);
-            for (int i = 0; i < 2; i++) _ = cluster.EnqueueAsync(leader, "critical", "1").AsTask();
+            for (int i = 0; i < 2; i++)
+                _ = cluster.EnqueueAsync(leader, "critical", "1").AsTask();
             cluster.RunFor(SoonMs);
             Assert.True(both.IsCompleted);
             bool left = !Payloads(cluster, both).Contains("0");
             Assert.Equal(left, other.IsCompleted);
-            if (!left) cluster.Enqueue(leader, "default", "0");
+            if (!left)
+                cluster.Enqueue(leader, "default", "0");
             _ = Payloads(cluster, Lease(leader, ["critical"], maxJobs: 2, waitMs: 0));
             cluster.RunFor(SoonMs);
             Assert.True(other.IsCompleted);
@@ -50,10 +52,12 @@ public sealed class ReadyJobsTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         List<Task<CommandOutcome>> waiting = [];
-        for (int i = 0; i < 4; i++) waiting.Add(Lease(leader, ["work"], maxJobs: 20, waitMs: 20_000, maxBytes: 250));
+        for (int i = 0; i < 4; i++)
+            waiting.Add(Lease(leader, ["work"], maxJobs: 20, waitMs: 20_000, maxBytes: 250));
         cluster.RunFor(10);
         string payload = $"\"{new string('x', 98)}\"";
-        for (int i = 0; i < 8; i++) _ = cluster.EnqueueAsync(leader, "work", payload).AsTask();
+        for (int i = 0; i < 8; i++)
+            _ = cluster.EnqueueAsync(leader, "work", payload).AsTask();
         cluster.RunFor(SoonMs);
         Assert.All(waiting, task => Assert.True(task.IsCompleted));
         Assert.Equal(8, waiting.Sum(task => Payloads(cluster, task).Count));
@@ -65,10 +69,14 @@ public sealed class ReadyJobsTests
         var cluster = new SimulatedCluster(3, 1, seed: 53);
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        Task<CommandOutcome>[] keyed = [.. Enumerable.Range(0, 2).Select(_ => Lease(leader, ["work"], maxJobs: 1, waitMs: 20_000, key: 7))];
+        Task<CommandOutcome>[] keyed =
+        [
+            .. Enumerable.Range(0, 2).Select(_ => Lease(leader, ["work"], maxJobs: 1, waitMs: 20_000, key: 7)),
+        ];
         Task<CommandOutcome> other = Lease(leader, ["work"], maxJobs: 1, waitMs: 20_000);
         cluster.RunFor(10);
-        for (int i = 0; i < 2; i++) _ = cluster.EnqueueAsync(leader, "work", $"{i}").AsTask();
+        for (int i = 0; i < 2; i++)
+            _ = cluster.EnqueueAsync(leader, "work", $"{i}").AsTask();
         cluster.RunFor(SoonMs);
         Assert.All(keyed, task => Assert.Equal(["0"], Payloads(cluster, task)));
         Assert.True(other.IsCompleted, "the second job must be granted");
@@ -82,7 +90,8 @@ public sealed class ReadyJobsTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         string payload = $"\"{new string('x', 98)}\"";
-        for (int i = 0; i < 3; i++) cluster.Enqueue(leader, "work", payload);
+        for (int i = 0; i < 3; i++)
+            cluster.Enqueue(leader, "work", payload);
         cluster.AwaitSameState();
         for (int i = 0; i < 3; i++)
         {
@@ -111,17 +120,26 @@ public sealed class ReadyJobsTests
         int refused = 0;
         for (int atMicroseconds = 0; atMicroseconds < 8_000; atMicroseconds += 200)
         {
-            LeaseSegment[] both = [new(new ShardId(0), Body([first[0]], 1, AnyBytes, 0)), new(new ShardId(1), Body([other], 1, AnyBytes, 0))];
+            LeaseSegment[] both =
+            [
+                new(new ShardId(0), Body([first[0]], 1, AnyBytes, 0)),
+                new(new ShardId(1), Body([other], 1, AnyBytes, 0)),
+            ];
             Task<CommandOutcome> lease = leader.Node!.LeaseAsync(both, 60, default).AsTask();
             RunForMicroseconds(cluster, atMicroseconds);
             Task<CommandOutcome> competing = Lease(leader, [first[1]], maxJobs: 1, waitMs: 90);
             cluster.RunFor(20);
             cluster.Enqueue(leader, first[0], "1");
             CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "an answer");
-            Assert.False(outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty }, "the response must not be empty while a job is ready");
-            if (outcome.Kind == OutcomeKind.NotApplied) refused++;
+            Assert.False(
+                outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty },
+                "the response must not be empty while a job is ready"
+            );
+            if (outcome.Kind == OutcomeKind.NotApplied)
+                refused++;
             cluster.Await(new ValueTask<CommandOutcome>(competing), "an answer");
-            if (outcome.Kind == OutcomeKind.NotApplied) Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
+            if (outcome.Kind == OutcomeKind.NotApplied)
+                Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
         }
 
         Assert.True(refused > 0);
@@ -146,18 +164,24 @@ public sealed class ReadyJobsTests
             RunForMicroseconds(cluster, atMicroseconds);
             gone.Cancel();
             Task<CommandOutcome> again = Lease(leader, ["work"], maxJobs: 1, waitMs: 0, key: key);
-            cluster.RunUntil(() => enqueued.IsCompleted && again.IsCompleted && waiting.IsCompleted, "all requests complete", SoonMs);
+            cluster.RunUntil(
+                () => enqueued.IsCompleted && again.IsCompleted && waiting.IsCompleted,
+                "all requests complete",
+                SoonMs
+            );
             cluster.RunFor(SoonMs);
             int granted = Payloads(cluster, again).Count;
             Assert.Equal(1 - granted, leader.Node!.Parts.Applies[0].Store.LeasableCount("work"u8));
-            if (granted == 0) Assert.Single(Payloads(cluster, Lease(leader, ["work"], maxJobs: 1, waitMs: 0)));
+            if (granted == 0)
+                Assert.Single(Payloads(cluster, Lease(leader, ["work"], maxJobs: 1, waitMs: 0)));
         }
     }
 
     private static void RunForMicroseconds(SimulatedCluster cluster, long microseconds)
     {
         long until = cluster.Clock.MonotonicMicroseconds + microseconds;
-        while (cluster.Clock.MonotonicMicroseconds < until) cluster.Step(until);
+        while (cluster.Clock.MonotonicMicroseconds < until)
+            cluster.Step(until);
     }
 
     private static ShardId ShardOf(string queue) => QueueName.ShardOf(System.Text.Encoding.UTF8.GetBytes(queue), 2);
@@ -166,8 +190,14 @@ public sealed class ReadyJobsTests
         [.. TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(lease), "a lease")).Select(grant => grant.Payload)];
 
     private static Task<CommandOutcome> Lease(
-        SimulatedNode at, string[] queues, int maxJobs, long waitMs, long maxBytes = AnyBytes, byte key = 0, CancellationToken gone = default) =>
-        at.Node!.LeaseAsync([new LeaseSegment(new ShardId(0), Body(queues, maxJobs, maxBytes, key))], waitMs, gone).AsTask();
+        SimulatedNode at,
+        string[] queues,
+        int maxJobs,
+        long waitMs,
+        long maxBytes = AnyBytes,
+        byte key = 0,
+        CancellationToken gone = default
+    ) => at.Node!.LeaseAsync([new LeaseSegment(new ShardId(0), Body(queues, maxJobs, maxBytes, key))], waitMs, gone).AsTask();
 
     private static byte[] Body(string[] queues, int maxJobs, long maxBytes, byte key)
     {
@@ -176,7 +206,8 @@ public sealed class ReadyJobsTests
         byte[] hash = [.. Enumerable.Repeat(key, CommandEnvelope.HashBytes)];
         CommandEnvelope envelope = key == 0 ? default : new CommandEnvelope { ScopedKey = hash, BodyHash = hash };
         LeaseCommand.WriteStart(writer, envelope, queues.Length);
-        foreach (string queue in queues) writer.WriteString(queue);
+        foreach (string queue in queues)
+            writer.WriteString(queue);
         LeaseCommand.WriteEnd(writer, maxJobs, 60_000, "tester"u8, 0, maxBytes);
         return buffer.WrittenSpan.ToArray();
     }

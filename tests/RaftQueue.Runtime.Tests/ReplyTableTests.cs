@@ -20,7 +20,8 @@ public sealed class ReplyTableTests
             Assert.False(_table.TryTake(default, _number - 1, out _));
         }
 
-        for (int i = 0; i < 3; i++) Assert.True(_table.TryAdd(Request(1)));
+        for (int i = 0; i < 3; i++)
+            Assert.True(_table.TryAdd(Request(1)));
         Assert.False(_table.TryAdd(Request(1)));
         Assert.Equal(3, _table.Count);
     }
@@ -34,13 +35,14 @@ public sealed class ReplyTableTests
         Assert.False(_table.TryAdd(Request(1, finishing: true)));
     }
 
-    private PendingRequest Request(int bytes, bool finishing = false) => new(TaskCreationOptions.None)
-    {
-        Number = ++_number,
-        Shard = new ShardId(0),
-        Type = finishing ? CommandType.Ack : CommandType.Enqueue,
-        Body = new byte[bytes],
-        ArrivedMicroseconds = 0,
-        DeadlineMicroseconds = 0,
-    };
+    private PendingRequest Request(int bytes, bool finishing = false) =>
+        new(TaskCreationOptions.None)
+        {
+            Number = ++_number,
+            Shard = new ShardId(0),
+            Type = finishing ? CommandType.Ack : CommandType.Enqueue,
+            Body = new byte[bytes],
+            ArrivedMicroseconds = 0,
+            DeadlineMicroseconds = 0,
+        };
 }

@@ -21,7 +21,8 @@ public sealed class RequestLifecycleTests
         cluster.StartAll();
         cluster.Enqueue(cluster.AwaitLeader(), "other", "0");
         cluster.RunFor(200);
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, CrashMode.ProcessDeath);
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Crash(node, CrashMode.ProcessDeath);
         cluster.RunFor(3_600_000);
         cluster.StartAll();
 
@@ -46,9 +47,13 @@ public sealed class RequestLifecycleTests
                 seen = now;
                 return cluster.Leader() is not null;
             },
-            "a leader");
+            "a leader"
+        );
         cluster.RunUntil(() => enqueued.TrueForAll(task => task.IsCompleted), "all requests complete");
-        Assert.True(cluster.Clock.MonotonicMicroseconds - begun < 300_000_000, "the election must finish long before the first job is due");
+        Assert.True(
+            cluster.Clock.MonotonicMicroseconds - begun < 300_000_000,
+            "the election must finish long before the first job is due"
+        );
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "work", 1, waitMs: 100), "a lease");
         Assert.Equal((OutcomeKind.Applied, ResultCode.Empty), (lease.Kind, lease.Code));
     }
@@ -71,7 +76,8 @@ public sealed class RequestLifecycleTests
         }
 
         long before = GC.GetAllocatedBytesForCurrentThread();
-        for (int round = 0; round < 10; round++) proposals.Flush(now);
+        for (int round = 0; round < 10; round++)
+            proposals.Flush(now);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, BodyBytes);
         Assert.Equal(1, proposals.Count);
     }
@@ -106,13 +112,27 @@ public sealed class RequestLifecycleTests
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
         EnqueueCommand.WriteStart(writer, default, "work"u8, single: true, 1);
-        new JobSpec { PayloadKind = PayloadKind.Json, Payload = "1"u8, KeepMs = 0 }.Write(writer);
+        new JobSpec
+        {
+            PayloadKind = PayloadKind.Json,
+            Payload = "1"u8,
+            KeepMs = 0,
+        }.Write(writer);
         cluster.Await(leader.Node!.SubmitAsync(new ShardId(0), CommandType.Enqueue, body.WrittenSpan), "a job");
-        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 0), "a lease")));
+        (JobId job, ulong fence, _) = Assert.Single(
+            TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 0), "a lease"))
+        );
         List<Task<ReadOutcome>> held =
-            [.. cluster.Nodes.Select(node => node.Node!.ReadJobAsync(job, withPayload: true, 60_000, ReadConsistency.Linearizable).AsTask())];
+        [
+            .. cluster.Nodes.Select(node =>
+                node.Node!.ReadJobAsync(job, withPayload: true, 60_000, ReadConsistency.Linearizable).AsTask()
+            ),
+        ];
         cluster.RunFor(500);
-        CommandOutcome ack = cluster.Await(leader.Node.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence)), "an ack");
+        CommandOutcome ack = cluster.Await(
+            leader.Node.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence)),
+            "an ack"
+        );
         foreach (Task<ReadOutcome> read in held)
         {
             ReadOutcome found = cluster.Await(new ValueTask<ReadOutcome>(read), "the job", 1_000);
@@ -153,7 +173,13 @@ public sealed class RequestLifecycleTests
     {
         byte[] frames = new byte[count * CommandFrame.HeaderSize];
         for (int i = 0; i < count; i++)
-            CommandFrame.WriteHeader(frames.AsSpan(i * CommandFrame.HeaderSize), (ushort)type, new Incarnation(9), (ulong)i + 1, 0);
+            CommandFrame.WriteHeader(
+                frames.AsSpan(i * CommandFrame.HeaderSize),
+                (ushort)type,
+                new Incarnation(9),
+                (ulong)i + 1,
+                0
+            );
         return frames;
     }
 
@@ -173,7 +199,8 @@ public sealed class RequestLifecycleTests
             cluster.RunFor(2_850 + (5 * i));
             cluster.Network.Heal();
             cluster.RunUntil(() => enqueued.IsCompleted, "an answer");
-            if (cluster.Await(new ValueTask<CommandOutcome>(enqueued), "it").Kind == OutcomeKind.NotApplied) refused.Add($"{i}");
+            if (cluster.Await(new ValueTask<CommandOutcome>(enqueued), "it").Kind == OutcomeKind.NotApplied)
+                refused.Add($"{i}");
             cluster.RunFor(500);
         }
 
@@ -182,8 +209,10 @@ public sealed class RequestLifecycleTests
         {
             CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "work", 100, waitMs: 0), "a lease");
             var grants = TestCommands.Grants(lease);
-            if (grants.Count == 0) break;
-            foreach ((_, _, string payload) in grants) Assert.DoesNotContain(payload, refused);
+            if (grants.Count == 0)
+                break;
+            foreach ((_, _, string payload) in grants)
+                Assert.DoesNotContain(payload, refused);
         }
     }
 

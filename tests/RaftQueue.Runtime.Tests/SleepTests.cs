@@ -16,12 +16,14 @@ public sealed class SleepTests
     public void ClusterTimeAdvancesAfterAllNodesWereSuspended(int nodes)
     {
         using SimulatedCluster cluster = StartCluster(nodes, out SimulatedNode leader);
-        foreach (SimulatedNode node in cluster.Nodes) node.Sleep(EightHoursMs);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs + 1_000);
         Assert.InRange(BehindMs(cluster), 0, 100);
 
         // A request right after the resume must not be stamped with the time before the suspend.
-        foreach (SimulatedNode node in cluster.Nodes) node.Sleep(EightHoursMs);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs);
         EnqueueLater(cluster, leader);
         cluster.RunFor(10_000);
@@ -36,9 +38,11 @@ public sealed class SleepTests
     {
         using SimulatedCluster cluster = StartCluster(3, out SimulatedNode leader);
         long wake = cluster.Clock.MonotonicMicroseconds + 60_000 + (EightHoursMs * 1000);
-        foreach (SimulatedNode node in cluster.Nodes.Where(node => node != leader)) cluster.Network.Clog(node.Id, leader.Id, wake);
+        foreach (SimulatedNode node in cluster.Nodes.Where(node => node != leader))
+            cluster.Network.Clog(node.Id, leader.Id, wake);
         cluster.RunFor(60);
-        foreach (SimulatedNode node in cluster.Nodes) node.Sleep(EightHoursMs);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs);
         EnqueueLater(cluster, leader);
         cluster.RunFor(10_000);

@@ -17,7 +17,8 @@ public sealed class StateCorruptionTests
         SimulatedCluster cluster = WithCheckpoints(seed: 61);
         SimulatedNode victim = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         long length = victim.Disk.ReadAll(Checkpoint).Length;
-        for (long offset = 8192; offset < length; offset += 4096) victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
+        for (long offset = 8192; offset < length; offset += 4096)
+            victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
         CheckpointCorruptedException stopped = Assert.Throws<CheckpointCorruptedException>(() => Load(cluster, 40));
         Assert.NotNull(stopped.Corruption.Page);
         Assert.True(victim.Node!.Completion.IsCompleted);
@@ -27,7 +28,11 @@ public sealed class StateCorruptionTests
 
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Start(victim);
-        Assert.Contains("no checkpoint is intact; the corrupt pages will be fetched from a peer", cluster.History, StringComparison.Ordinal);
+        Assert.Contains(
+            "no checkpoint is intact; the corrupt pages will be fetched from a peer",
+            cluster.History,
+            StringComparison.Ordinal
+        );
         cluster.RunUntil(() => victim.Node!.IsReady, "the corrupted node is repaired");
         Load(cluster, 3);
         cluster.AwaitSameState();
@@ -47,12 +52,14 @@ public sealed class StateCorruptionTests
         {
             cluster.Crash(victim, CrashMode.ProcessDeath);
             long length = victim.Disk.ReadAll(Checkpoint).Length;
-            for (long offset = 8192; offset < length; offset += 4096) victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
+            for (long offset = 8192; offset < length; offset += 4096)
+                victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
         }
 
         cluster.RunFor(5_000);
         Assert.Null(cluster.Leader());
-        foreach (SimulatedNode victim in victims) cluster.Start(victim);
+        foreach (SimulatedNode victim in victims)
+            cluster.Start(victim);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are repaired", 60_000);
         Load(cluster, 3);
         cluster.AwaitSameState();
@@ -71,7 +78,8 @@ public sealed class StateCorruptionTests
         SimulatedNode intact = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         List<SimulatedNode> victims = cluster.Nodes.FindAll(node => node != intact);
         cluster.Crash(intact, mode);
-        for (int i = 0; i < 3; i++) cluster.Enqueue(cluster.AwaitLeader(), "late", "1");
+        for (int i = 0; i < 3; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "late", "1");
         long jobs = victims[0].Node!.Parts.Applies[0].Store.JobCount;
         foreach (SimulatedNode victim in victims)
         {
@@ -79,7 +87,8 @@ public sealed class StateCorruptionTests
             Corrupt(victim, _ => true);
         }
 
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Start(node);
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Start(node);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
         Assert.Equal(jobs, intact.Node!.Parts.Applies[0].Store.JobCount);
@@ -94,7 +103,8 @@ public sealed class StateCorruptionTests
         cluster.Enqueue(cluster.AwaitLeader(), "late", "1");
         cluster.AwaitSameState();
         long jobs = cluster.Nodes[0].Node!.Parts.Applies[0].Store.JobCount;
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Crash(node, CrashMode.ProcessDeath);
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Crash(node, CrashMode.ProcessDeath);
         int corrupted = 0;
         foreach (SimulatedNode node in cluster.Nodes)
         {
@@ -102,14 +112,16 @@ public sealed class StateCorruptionTests
             Corrupt(node, page =>
             {
                 // Each node loses a different subset of the payload pages.
-                if (page.AsSpan().IndexOf("xxxxxxxx"u8) < 0 || Crc32C.Compute(page) % 3 != (uint)node.Id.Value - 1) return false;
+                if (page.AsSpan().IndexOf("xxxxxxxx"u8) < 0 || Crc32C.Compute(page) % 3 != (uint)node.Id.Value - 1)
+                    return false;
                 corrupted++;
                 return true;
             });
             Assert.True(corrupted > before, "each node must have corrupted pages");
         }
 
-        foreach (SimulatedNode node in cluster.Nodes) cluster.Start(node);
+        foreach (SimulatedNode node in cluster.Nodes)
+            cluster.Start(node);
         Assert.Contains("no checkpoint is intact", cluster.History, StringComparison.Ordinal);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 60_000);
         cluster.AwaitSameState();
@@ -156,7 +168,8 @@ public sealed class StateCorruptionTests
         {
             // Skip free slots and payload pages.
             ReadOnlySpan<byte> slot = content.AsSpan(offset, 4096);
-            if (slot.IndexOfAnyExcept((byte)0) < 0 || slot.IndexOf("xxxxxxxx"u8) >= 0) continue;
+            if (slot.IndexOfAnyExcept((byte)0) < 0 || slot.IndexOf("xxxxxxxx"u8) >= 0)
+                continue;
             tried++;
             victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
             cluster.Start(victim);
@@ -198,7 +211,8 @@ public sealed class StateCorruptionTests
         byte[] content = victim.Disk.ReadAll(Checkpoint);
         for (int offset = 8192; offset < content.Length; offset += 4096)
         {
-            if (shouldCorrupt(content[offset..(offset + 4096)])) victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
+            if (shouldCorrupt(content[offset..(offset + 4096)]))
+                victim.Disk.FlipBit(Checkpoint, offset + 100, 3);
         }
 
         using IDiskFile mark = victim.Disk.Open(Marker, create: true);
@@ -230,10 +244,12 @@ public sealed class StateCorruptionTests
             CheckpointCheckReport report = CheckpointCheck.Check(disk, Checkpoint, _ => { });
             disk.FlipBit(Checkpoint, offset + 100, 3);
             long newest = report.Checkpoints.Max(info => info.Index.Value);
-            if (report.Corruptions is [{ Page.Value: > 1 } only] && only.CheckpointIndex == newest) wanted.Add(offset);
+            if (report.Corruptions is [{ Page.Value: > 1 } only] && only.CheckpointIndex == newest)
+                wanted.Add(offset);
         }
 
         Assert.NotEmpty(wanted);
-        foreach (long offset in wanted) disk.FlipBit(Checkpoint, offset + 100, 3);
+        foreach (long offset in wanted)
+            disk.FlipBit(Checkpoint, offset + 100, 3);
     }
 }

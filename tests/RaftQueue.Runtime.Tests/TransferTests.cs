@@ -46,7 +46,8 @@ public sealed class TransferTests
         var seen = new List<TransferStatus>();
         cluster.AfterStep = () =>
         {
-            if (victim.Node?.Status().Shards[0].Transfer is { } status && (seen.Count == 0 || seen[^1] != status)) seen.Add(status);
+            if (victim.Node?.Status().Shards[0].Transfer is { } status && (seen.Count == 0 || seen[^1] != status))
+                seen.Add(status);
         };
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
@@ -69,7 +70,12 @@ public sealed class TransferTests
         cluster.Start(victim);
         cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is not null, "the transfer starts", 30_000, 1);
         victim.Disk.CapacityBytes = victim.Disk.UsedBytes + (5 * BigBytes);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer?.Phase == "noSpace", "the node reports that it has no space", 30_000, 1);
+        cluster.RunUntil(
+            () => victim.Node!.Status().Shards[0].Transfer?.Phase == "noSpace",
+            "the node reports that it has no space",
+            30_000,
+            1
+        );
         cluster.RunFor(500);
         TransferStatus reported = victim.Node!.Status().Shards[0].Transfer!;
         Assert.Equal("noSpace", reported.Phase);
@@ -92,7 +98,10 @@ public sealed class TransferTests
         cluster.Wipe(victim);
         cluster.Network.TransferMicroseconds = 60_000_000;
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Parts.Replica.Shards[0].Raft.Leader == cluster.AwaitLeader().Id, "the leader is known");
+        cluster.RunUntil(
+            () => victim.Node!.Parts.Replica.Shards[0].Raft.Leader == cluster.AwaitLeader().Id,
+            "the leader is known"
+        );
         CommandOutcome enqueue = cluster.Enqueue(victim, "elsewhere", "1");
         Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.CannotAnswer), (enqueue.Kind, enqueue.Reason));
         CommandOutcome lease = cluster.Await(cluster.LeaseAsync(victim, "work", 1, waitMs: 0, leaseMs: 60_000), "a lease");
@@ -110,7 +119,8 @@ public sealed class TransferTests
         SimulatedNode victim = AFollower(cluster);
         cluster.Crash(victim, CrashMode.ProcessDeath);
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
-        for (long offset = length / 4; offset < length; offset += length / 8) victim.Disk.FlipBit(CheckpointPath, offset, 3);
+        for (long offset = length / 4; offset < length; offset += length / 8)
+            victim.Disk.FlipBit(CheckpointPath, offset, 3);
         CreateMarker(victim, "damaged"); // As a node does after it has read a corrupted page.
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
@@ -144,7 +154,8 @@ public sealed class TransferTests
         var indexes = new HashSet<LogIndex>();
         cluster.AfterStep = () =>
         {
-            if (victim.Node?.Status().Shards[0].Transfer is { } status) indexes.Add(status.Index);
+            if (victim.Node?.Status().Shards[0].Transfer is { } status)
+                indexes.Add(status.Index);
         };
         cluster.Start(victim);
         for (int i = 0; i < 40; i++)
@@ -172,7 +183,8 @@ public sealed class TransferTests
         int responses = 0;
         cluster.Network.BeforeTransferResponse = from =>
         {
-            if (died.Count == 2 || ++responses % 70 != 0) return;
+            if (died.Count == 2 || ++responses % 70 != 0)
+                return;
             died.Add(from);
             cluster.Crash(cluster[from.Value], CrashMode.ProcessDeath);
         };
@@ -180,7 +192,8 @@ public sealed class TransferTests
         cluster.RunUntil(() => died.Count == 2, "two senders died");
         cluster.RunUntil(() => victim.Node!.Status().Shards[0].AppliedIndex > LogIndex.Zero, "a third sender has sent the rest");
         Assert.InRange(cluster.Network.TransferBytes, 60 * BigBytes, 75 * BigBytes);
-        foreach (NodeId id in died) cluster.Start(cluster[id.Value]);
+        foreach (NodeId id in died)
+            cluster.Start(cluster[id.Value]);
         AwaitCaughtUp(cluster, victim);
     }
 
@@ -194,10 +207,15 @@ public sealed class TransferTests
         int responses = 0;
         cluster.Network.BeforeTransferResponse = _ =>
         {
-            if (++responses == 100) cluster.Network.Isolate(victim.Id);
+            if (++responses == 100)
+                cluster.Network.Isolate(victim.Id);
         };
         cluster.Start(victim);
-        cluster.RunUntil(() => victim.Node!.Status().Shards[0].Transfer is { Phase: "waiting", PagesDone: > 100 }, "the transfer waits for a peer", 180_000);
+        cluster.RunUntil(
+            () => victim.Node!.Status().Shards[0].Transfer is { Phase: "waiting", PagesDone: > 100 },
+            "the transfer waits for a peer",
+            180_000
+        );
         cluster.RunFor(3_000);
         cluster.Network.Heal();
         AwaitCaughtUp(cluster, victim);
@@ -219,8 +237,11 @@ public sealed class TransferTests
         LogIndex own = behind.Node!.Parts.Files[new ShardId(0)].Newest!.Index;
         TransferStatus? half = null;
         cluster.RunUntil(
-            () => (half = behind.Node!.Status().Shards[0].Transfer) is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2,
-            "half of the pages are fetched");
+            () =>
+                (half = behind.Node!.Status().Shards[0].Transfer) is { PagesNeeded: > 2_000 } status
+                && status.PagesDone > status.PagesNeeded / 2,
+            "half of the pages are fetched"
+        );
         long first = cluster.Network.TransferBytes;
         cluster.Crash(behind, CrashMode.ProcessDeath);
         cluster.Start(behind);
@@ -245,14 +266,21 @@ public sealed class TransferTests
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 60);
         cluster.Start(behind);
-        cluster.RunUntil(() => Transfer() is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2, "half of the pages are fetched");
+        cluster.RunUntil(
+            () => Transfer() is { PagesNeeded: > 2_000 } status && status.PagesDone > status.PagesNeeded / 2,
+            "half of the pages are fetched"
+        );
         long first = cluster.Network.TransferBytes;
         cluster.Crash(behind, CrashMode.ProcessDeath);
         cluster.Start(behind);
         behind.Loops!.Slow("checkpoint", 1_000, long.MaxValue / 2);
         for (long done = 0; done < 500; done = Transfer()!.PagesDone)
         {
-            cluster.RunUntil(() => Transfer() is { Phase: "resuming" } status && status.PagesDone > done, "the node reads the pages it already has", 1_000);
+            cluster.RunUntil(
+                () => Transfer() is { Phase: "resuming" } status && status.PagesDone > done,
+                "the node reads the pages it already has",
+                1_000
+            );
             Assert.InRange(Transfer()!.PagesDone - done, 1, 64);
         }
 
@@ -293,7 +321,11 @@ public sealed class TransferTests
         AwaitInstalling(cluster, behind);
         LogIndex before = behind.Node!.Status().Shards[0].AppliedIndex;
         behind.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 200_000);
-        cluster.RunUntil(() => cluster.History.Contains(" installed, ", StringComparison.Ordinal), "the checkpoint is installed in the file", 150);
+        cluster.RunUntil(
+            () => cluster.History.Contains(" installed, ", StringComparison.Ordinal),
+            "the checkpoint is installed in the file",
+            150
+        );
         cluster.RunFor(20);
         Assert.Equal(before, behind.Node!.Status().Shards[0].AppliedIndex);
         AwaitCaughtUp(cluster, behind);
@@ -344,7 +376,11 @@ public sealed class TransferTests
         LogIndex installed = behind.Node!.Status().Shards[0].Transfer!.Index;
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 20_000_000);
         leader.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), keeper.Id));
-        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > installed, "the node has the complete log", 15_000);
+        cluster.RunUntil(
+            () => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > installed,
+            "the node has the complete log",
+            15_000
+        );
         cluster.RunFor(500);
         Assert.Equal(installed.Previous, behind.Node.Parts.Applies[0].Store.AppliedIndex);
         behind.Loops.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds);
@@ -365,9 +401,15 @@ public sealed class TransferTests
         Load(cluster, 14);
         cluster.Network.RewriteTransferInfo = info =>
         {
-            if (cluster.History.Contains("cannot be installed", StringComparison.Ordinal)) return info;
+            if (cluster.History.Contains("cannot be installed", StringComparison.Ordinal))
+                return info;
             OfferedCheckpoint offered = CheckpointInfoCodec.Decode(info.Span)!.Value;
-            return CheckpointInfoCodec.Encode(offered with { Info = offered.Info with { StateHash = offered.Info.StateHash ^ 1 } });
+            return CheckpointInfoCodec.Encode(
+                offered with
+                {
+                    Info = offered.Info with { StateHash = offered.Info.StateHash ^ 1 },
+                }
+            );
         };
         cluster.Start(behind);
         AwaitCaughtUp(cluster, behind);
@@ -387,7 +429,11 @@ public sealed class TransferTests
         cluster.RunFor(100);
         cluster.Network.Isolate(behind.Id);
         cluster.Enqueue(leader, "other", "1");
-        cluster.RunUntil(() => leader.Node!.Parts.Applies[0].Store.LeasableCount("other"u8) == 0, "the job is granted to the isolated node", 1_000);
+        cluster.RunUntil(
+            () => leader.Node!.Parts.Applies[0].Store.LeasableCount("other"u8) == 0,
+            "the job is granted to the isolated node",
+            1_000
+        );
         Load(cluster, 14);
         Assert.False(waiting.IsCompleted);
         cluster.Network.Heal();
@@ -405,8 +451,12 @@ public sealed class TransferTests
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode behind = AFollower(cluster);
         cluster.Enqueue(leader, "other", "1");
-        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "other", 1, waitMs: 0), "a job")));
-        Task<ReadOutcome> held = behind.Node!.ReadJobAsync(job, withPayload: false, 600_000, ReadConsistency.Linearizable).AsTask();
+        (JobId job, ulong fence, _) = Assert.Single(
+            TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "other", 1, waitMs: 0), "a job"))
+        );
+        Task<ReadOutcome> held = behind
+            .Node!.ReadJobAsync(job, withPayload: false, 600_000, ReadConsistency.Linearizable)
+            .AsTask();
         cluster.RunFor(100);
         cluster.Network.Isolate(behind.Id);
         cluster.Await(leader.Node!.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence)), "an ack");
@@ -445,7 +495,11 @@ public sealed class TransferTests
         Assert.Equal(job, behind.Node!.Status().Shards[0].Transfer!.Index);
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 60_000_000);
         leader.Node.Parts.Replica.Post(new HandOver(new ShardId(0), keeper.Id));
-        cluster.RunUntil(() => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > job, "the node has the complete log", 15_000);
+        cluster.RunUntil(
+            () => behind.Node.Parts.Replica.Shards[0].Raft.CommitIndex > job,
+            "the node has the complete log",
+            15_000
+        );
         keeper.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), behind.Id));
         cluster.RunUntil(() => cluster.Leader() == behind, "the node leads", 5_000);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(keeper, "other", 1, waitMs: 100_000).AsTask();
@@ -461,14 +515,23 @@ public sealed class TransferTests
     [Fact]
     public void AReadOnALaggingNodeCompletesWithinItsTimeout()
     {
-        var cluster = new SimulatedCluster(3, 1, seed: 62, options => options with { RequestTimeoutMs = 3_000, WalSegmentBytes = 16 << 20 });
+        var cluster = new SimulatedCluster(3, 1, seed: 62, options =>
+            options with
+            {
+                RequestTimeoutMs = 3_000,
+                WalSegmentBytes = 16 << 20,
+            }
+        );
         cluster.StartAll();
         SimulatedNode behind = AFollower(cluster);
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 40);
         cluster.Start(behind);
         behind.Loops!.Slow("apply", 1_000_000, cluster.Clock.MonotonicMicroseconds + 60_000_000);
-        cluster.RunUntil(() => behind.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > new LogIndex(40), "the node knows how far it lags");
+        cluster.RunUntil(
+            () => behind.Node!.Parts.Replica.Shards[0].Raft.CommitIndex > new LogIndex(40),
+            "the node knows how far it lags"
+        );
         ShardApply apply = behind.Node!.Parts.Applies[0];
         Assert.True(apply.Store.AppliedIndex < new LogIndex(20));
         long begun = cluster.Clock.MonotonicMicroseconds;
@@ -479,7 +542,10 @@ public sealed class TransferTests
         Assert.Equal(0, behind.Node.Parts.Shared.Reads.Count);
 
         // A stale read works at any time, and a linearizable read works once the node has caught up.
-        ReadOutcome stale = cluster.Await(behind.Node.ReadAsync(new ShardId(0), ReadConsistency.Stale, 0, static (_, _, _) => true), "a stale read");
+        ReadOutcome stale = cluster.Await(
+            behind.Node.ReadAsync(new ShardId(0), ReadConsistency.Stale, 0, static (_, _, _) => true),
+            "a stale read"
+        );
         Assert.True(stale.Decided);
         AwaitCaughtUp(cluster, behind);
         Assert.True(cluster.Await(Read(behind), "a read").Decided);
@@ -503,7 +569,8 @@ public sealed class TransferTests
             bool crashed = false;
             cluster.NodeFailed = (node, exception) =>
             {
-                if (!IsPlanned(exception)) return false;
+                if (!IsPlanned(exception))
+                    return false;
                 crashed = true;
                 cluster.Crash(node, mode);
                 return true;
@@ -513,7 +580,8 @@ public sealed class TransferTests
             victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
             cluster.RunUntil(() => crashed || victim.Node!.IsReady, "the node has crashed or finished the transfer");
             victim.Disk.CrashAtOperation = null;
-            if (crashed) cluster.Start(victim);
+            if (crashed)
+                cluster.Start(victim);
             AwaitCaughtUp(cluster, victim);
         }
     }
@@ -561,9 +629,12 @@ public sealed class TransferTests
     private static void AwaitCaughtUp(SimulatedCluster cluster, SimulatedNode node)
     {
         cluster.RunUntil(
-            () => node.Node!.IsReady && node.Node.Status().Shards[0].AppliedIndex == cluster.AwaitLeader().Node!.Status().Shards[0].LastIndex,
+            () =>
+                node.Node!.IsReady
+                && node.Node.Status().Shards[0].AppliedIndex == cluster.AwaitLeader().Node!.Status().Shards[0].LastIndex,
             $"node {node.Id} has caught up",
-            60_000);
+            60_000
+        );
         cluster.AwaitSameState();
     }
 }

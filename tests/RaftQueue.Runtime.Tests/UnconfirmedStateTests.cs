@@ -24,7 +24,8 @@ public sealed class UnconfirmedStateTests
         SimulatedCluster cluster = Started(seed: thirdIsBack ? 401UL : 402UL);
         (SimulatedNode leader, SimulatedNode diverged, SimulatedNode third) = CauseDisagreement(cluster);
         List<SimulatedNode> stopped = RecordStops(cluster);
-        if (thirdIsBack) cluster.Start(third);
+        if (thirdIsBack)
+            cluster.Start(third);
         cluster.RunFor(20_000);
         Assert.Empty(stopped);
         Assert.All(new[] { leader, diverged }, node =>
@@ -34,12 +35,19 @@ public sealed class UnconfirmedStateTests
         });
         cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
         Assert.All(stopped, node => Assert.NotNull(ReplayMarker.Read(node.Disk, Directory)));
-        foreach (SimulatedNode node in stopped) cluster.Start(node);
+        foreach (SimulatedNode node in stopped)
+            cluster.Start(node);
         cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
-        if (!thirdIsBack) cluster.Start(third);
-        cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready, including the third", 120_000);
-        for (int i = 0; i < 3; i++) RunUntilNextCheckpoint(cluster);
+        if (!thirdIsBack)
+            cluster.Start(third);
+        cluster.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => node.Node!.IsReady),
+            "all nodes are ready, including the third",
+            120_000
+        );
+        for (int i = 0; i < 3; i++)
+            RunUntilNextCheckpoint(cluster);
         cluster.AwaitSameState();
         Assert.Single(cluster.Nodes.Select(node => PageRootTests.Pages(node).ComputeRootHashInPlace()).Distinct());
         Assert.Equal(2, stopped.Count);
@@ -63,7 +71,8 @@ public sealed class UnconfirmedStateTests
         cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged), "the states differ again", 60_000);
         cluster.RunFor(200_000);
         Assert.Equal(2, stopped.Count);
-        foreach (SimulatedNode node in new[] { leader, diverged }) AssertServesNoRequests(cluster, node);
+        foreach (SimulatedNode node in new[] { leader, diverged })
+            AssertServesNoRequests(cluster, node);
         Assert.True(leader.Node!.Status().Shards[0].IsStateUnconfirmed);
     }
 
@@ -81,10 +90,15 @@ public sealed class UnconfirmedStateTests
             cluster.Start(node);
         }
 
-        cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged), "both states are unconfirmed again", 60_000);
+        cluster.RunUntil(
+            () => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged),
+            "both states are unconfirmed again",
+            60_000
+        );
         List<SimulatedNode> stopped = RecordStops(cluster);
         cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
-        foreach (SimulatedNode node in stopped) cluster.Start(node);
+        foreach (SimulatedNode node in stopped)
+            cluster.Start(node);
         cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
     }
@@ -110,13 +124,18 @@ public sealed class UnconfirmedStateTests
             }
 
             cluster.AwaitLeader().Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
-            cluster.RunUntil(() => Newest(leader) > before[0] && Newest(diverged) > before[1], "both nodes have another checkpoint", 20_000);
+            cluster.RunUntil(
+                () => Newest(leader) > before[0] && Newest(diverged) > before[1],
+                "both nodes have another checkpoint",
+                20_000
+            );
             cluster.RunFor(3_000);
         }
 
         List<SimulatedNode> stopped = RecordStops(cluster);
         cluster.RunUntil(() => stopped.Count == 2, "both nodes stop to roll back", 60_000);
-        foreach (SimulatedNode node in stopped) cluster.Start(node);
+        foreach (SimulatedNode node in stopped)
+            cluster.Start(node);
         cluster.RunUntil(() => cluster.Leader() is { } now && now.Node!.IsReady, "a leader is ready", 60_000);
         Enqueue(cluster, "served again");
         RunUntilNextCheckpoint(cluster);
@@ -171,18 +190,33 @@ public sealed class UnconfirmedStateTests
         SimulatedNode third = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         cluster.Enqueue(cluster.AwaitLeader(), "later", "1");
         (JobId job, _, _) = Assert.Single(
-            TestCommands.Grants(cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "later", 1, waitMs: 0, leaseMs: 3_600_000), "a job")));
-        var waiting = cluster.Nodes.FindAll(node => node != third).ConvertAll(node => (
-            Lease: cluster.LeaseAsync(node, "none", 1, waitMs: 600_000).AsTask(),
-            Read: node.Node!.ReadJobAsync(job, withPayload: false, 600_000, ReadConsistency.Linearizable).AsTask()));
+            TestCommands.Grants(
+                cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "later", 1, waitMs: 0, leaseMs: 3_600_000), "a job")
+            )
+        );
+        var waiting = cluster
+            .Nodes.FindAll(node => node != third)
+            .ConvertAll(node =>
+                (
+                    Lease: cluster.LeaseAsync(node, "none", 1, waitMs: 600_000).AsTask(),
+                    Read: node.Node!.ReadJobAsync(job, withPayload: false, 600_000, ReadConsistency.Linearizable).AsTask()
+                )
+            );
         (SimulatedNode correct, SimulatedNode skips, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
         Assert.Same(third, skips);
-        cluster.RunUntil(() => waiting.TrueForAll(each => each.Lease.IsCompleted && each.Read.IsCompleted), "no request waits on an unconfirmed state", 2_000);
-        Assert.All(waiting, each => Assert.Equal((OutcomeKind.Unknown, false), (each.Lease.Result.Kind, each.Read.Result.Decided)));
+        cluster.RunUntil(
+            () => waiting.TrueForAll(each => each.Lease.IsCompleted && each.Read.IsCompleted),
+            "no request waits on an unconfirmed state",
+            2_000
+        );
+        Assert.All(waiting, each =>
+            Assert.Equal((OutcomeKind.Unknown, false), (each.Lease.Result.Kind, each.Read.Result.Decided))
+        );
         for (int i = 0; i < 10 && cluster.Leader() != third; i++)
         {
             cluster.RunFor(500);
-            if (cluster.Leader() is { } other && other != third) other.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), third.Id));
+            if (cluster.Leader() is { } other && other != third)
+                other.Node!.Parts.Replica.Post(new HandOver(new ShardId(0), third.Id));
             cluster.RunFor(500);
         }
 
@@ -207,7 +241,8 @@ public sealed class UnconfirmedStateTests
         cluster.Crash(diverged, CrashMode.ProcessDeath);
         third.Loops!.Hold("checkpoint", 0);
         cluster.RunUntil(() => !IsStateUnconfirmed(correct), "a majority confirms the correct state", 60_000);
-        for (int i = 0; i < 4; i++) RunUntilNextCheckpoint(cluster);
+        for (int i = 0; i < 4; i++)
+            RunUntilNextCheckpoint(cluster);
         cluster.Start(diverged);
         cluster.RunUntil(() => diverged.Node!.IsReady, "it is back", 60_000);
         Assert.Contains("installed", cluster.History, StringComparison.Ordinal);
@@ -221,7 +256,11 @@ public sealed class UnconfirmedStateTests
         var stopped = new List<SimulatedNode>();
         cluster.NodeFailed = (node, exception) =>
         {
-            Assert.Contains("The next start replays the log", Assert.IsType<StateDivergedException>(exception).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "The next start replays the log",
+                Assert.IsType<StateDivergedException>(exception).Message,
+                StringComparison.Ordinal
+            );
             stopped.Add(node);
             cluster.Crash(node, CrashMode.ProcessDeath);
             return true;
@@ -239,7 +278,8 @@ public sealed class UnconfirmedStateTests
         SimulatedNode third = cluster.Nodes.Find(node => node != leader)!;
         SimulatedNode diverged = cluster.Nodes.Find(node => node != leader && node != third)!;
         cluster.Crash(third, CrashMode.ProcessDeath);
-        for (int i = 0; i < 4; i++) RunUntilNextCheckpoint(cluster);
+        for (int i = 0; i < 4; i++)
+            RunUntilNextCheckpoint(cluster);
         Flip(diverged, 1);
         RunUntilNextCheckpoint(cluster);
         cluster.RunUntil(() => IsStateUnconfirmed(leader) && IsStateUnconfirmed(diverged), "both states are unconfirmed");

@@ -29,13 +29,15 @@ public sealed class UndeliveredLeaseTests
         stalled.Loops!.Hold(stalledLoop, ManualLoopHost.Forever);
 
         // Other traffic continues, more than a leader sends to a follower that stores nothing.
-        for (int i = 0; i < 100; i++) cluster.Enqueue(other, "other", new string('1', 200_000));
+        for (int i = 0; i < 100; i++)
+            cluster.Enqueue(other, "other", new string('1', 200_000));
         cluster.RunUntil(() => cluster.Leader() is { } leader && leader != stalled, "another node leads");
         cluster.RunFor(2_000);
         cluster.Enqueue(other, "work", "1");
 
         CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "a response", 60_000);
-        if (outcome.Kind != OutcomeKind.Applied) outcome = Await(cluster, Lease(other, key));
+        if (outcome.Kind != OutcomeKind.Applied)
+            outcome = Await(cluster, Lease(other, key));
         Assert.Equal(1, AttemptOf(outcome));
     }
 
@@ -71,10 +73,12 @@ public sealed class UndeliveredLeaseTests
         (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(Await(cluster, lease)));
         cluster.Await(leader.Node!.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(job, fence)), "an ack");
 
-        if (isSecondJobReady) cluster.Enqueue(leader, "work", "2");
+        if (isSecondJobReady)
+            cluster.Enqueue(leader, "work", "2");
         cluster.RunFor(1_000);
         Assert.Equal(0, leader.Node.Parts.Applies[0].Leases.Count);
-        if (!isSecondJobReady) cluster.Enqueue(leader, "work", "2");
+        if (!isSecondJobReady)
+            cluster.Enqueue(leader, "work", "2");
         Assert.Equal(1, AttemptOf(Await(cluster, Lease(follower, key: 2))));
     }
 

@@ -32,7 +32,8 @@ public sealed class WatchTests
 
         // Write enough data to trigger a new checkpoint.
         string big = $"\"{new string('x', 150_000)}\"";
-        for (int i = 0; i < 12; i++) cluster.Enqueue(victim, "work", big);
+        for (int i = 0; i < 12; i++)
+            cluster.Enqueue(victim, "work", big);
         cluster.RunUntil(() => !victim.Disk.FileExists(RepairMark), "the node writes its own checkpoint");
         cluster.AwaitSameState();
     }
@@ -88,7 +89,8 @@ public sealed class WatchTests
         ShardReplica replica = leader.Node!.Parts.Replica.Shards[0];
         Term term = replica.Raft.Term;
         long now = cluster.Clock.MonotonicMicroseconds;
-        foreach (SimulatedNode node in cluster.Nodes) node.Loops!.Hold("log", now + (node == leader ? 20_000_000 : 3_000_000));
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Loops!.Hold("log", now + (node == leader ? 20_000_000 : 3_000_000));
         _ = cluster.EnqueueAsync(leader, "work", "2").AsTask();
         cluster.RunFor(2_900);
         Assert.Equal((Role.Leader, term, null), (replica.Raft.Role, replica.Raft.Term, replica.Raft.LastStepDownReason));
@@ -128,7 +130,9 @@ public sealed class WatchTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.Enqueue(leader, "work", "1");
-        (JobId job, _, _) = Assert.Single(TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 0), "a job")));
+        (JobId job, _, _) = Assert.Single(
+            TestCommands.Grants(cluster.Await(cluster.LeaseAsync(leader, "work", 1, waitMs: 0), "a job"))
+        );
         ShardReplica replica = leader.Node!.Parts.Replica.Shards[0];
         JobStore store = replica.Apply.Store;
         Term term = replica.Raft.Term;
@@ -137,7 +141,8 @@ public sealed class WatchTests
         {
             cluster.RunFor(100);
             long before = store.ProgressCounter;
-            if (makesProgress) store.IsFinished(job, out _);
+            if (makesProgress)
+                store.IsFinished(job, out _);
             Assert.Equal(makesProgress, store.ProgressCounter != before);
         }
 
@@ -172,13 +177,18 @@ public sealed class WatchTests
     {
         var cluster = new SimulatedCluster(3, 3, seed: 96);
         cluster.StartAll();
-        for (int shard = 0; shard < 3; shard++) cluster.AwaitLeader(shard);
+        for (int shard = 0; shard < 3; shard++)
+            cluster.AwaitLeader(shard);
         SimulatedNode hung = cluster.AwaitLeader(1);
         hung.Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 5_000_000);
         for (int shard = 0; shard < 3; shard++)
         {
             int present = shard;
-            cluster.RunUntil(() => cluster.Leader(present) is { } leader && leader != hung, $"another node becomes the leader of shard {present}", 2_000);
+            cluster.RunUntil(
+                () => cluster.Leader(present) is { } leader && leader != hung,
+                $"another node becomes the leader of shard {present}",
+                2_000
+            );
         }
     }
 
@@ -196,7 +206,11 @@ public sealed class WatchTests
             others[which].Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 20_000_000);
             cluster.RunFor(400);
             cluster.Crash(leader, TestKit.CrashMode.ProcessDeath);
-            cluster.RunUntil(() => others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader, "the healthy follower becomes the leader", 2_000);
+            cluster.RunUntil(
+                () => others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Role == Role.Leader,
+                "the healthy follower becomes the leader",
+                2_000
+            );
             Assert.Equal(new Term(2), others[1 - which].Node!.Parts.Replica.Shards[0].Raft.Term);
         }
     }
@@ -205,28 +219,36 @@ public sealed class WatchTests
     {
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
-        for (int i = 0; i < 10; i++) cluster.Enqueue(leader, "work", $"{i}");
+        for (int i = 0; i < 10; i++)
+            cluster.Enqueue(leader, "work", $"{i}");
         cluster.AwaitSameState();
         return Others(cluster, leader)[0];
     }
 
-    private static List<SimulatedNode> Others(SimulatedCluster cluster, SimulatedNode node) => cluster.Nodes.FindAll(each => each != node);
+    private static List<SimulatedNode> Others(SimulatedCluster cluster, SimulatedNode node) =>
+        cluster.Nodes.FindAll(each => each != node);
 
     /// <summary>
     /// When the victim requests the state hash at an index, injects different hashes from the given nodes before their real
     /// responses arrive. Returns a function that gets the number of injected responses.
     /// </summary>
-    private static Func<int> Contradict(SimulatedCluster cluster, SimulatedNode victim, params (SimulatedNode Node, ulong Change)[] responses)
+    private static Func<int> Contradict(
+        SimulatedCluster cluster,
+        SimulatedNode victim,
+        params (SimulatedNode Node, ulong Change)[] responses
+    )
     {
         byte[]? request = null;
         int injected = 0;
         cluster.Network.Sent = (from, _, kind, _, payload) =>
         {
-            if (from == victim.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.HashWitness) request = payload.ToArray();
+            if (from == victim.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.HashWitness)
+                request = payload.ToArray();
         };
         cluster.AfterStep = () =>
         {
-            if (request is null) return;
+            if (request is null)
+                return;
             var peer = (SimulatedPeer)victim.Node!.Parts.Shared.Network;
             foreach ((SimulatedNode node, ulong change) in responses)
             {

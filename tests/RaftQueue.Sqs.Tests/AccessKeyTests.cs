@@ -22,7 +22,10 @@ public sealed class AccessKeyTests : IAsyncLifetime
         foreach (string authorization in invalid)
         {
             Reply json = await SendAsync("/", authorization, "{}", ("X-Amz-Target", "AmazonSQS.ListQueues"));
-            Assert.Equal((403, "com.amazonaws.sqs#InvalidClientTokenId", "InvalidClientTokenId;Sender"), (json.Status, json.Json["__type"]!.GetValue<string>(), json.Header("x-amzn-query-error")));
+            Assert.Equal(
+                (403, "com.amazonaws.sqs#InvalidClientTokenId", "InvalidClientTokenId;Sender"),
+                (json.Status, json.Json["__type"]!.GetValue<string>(), json.Header("x-amzn-query-error"))
+            );
             Reply form = await SendAsync("/000000000000/q", authorization, "Action=ReceiveMessage");
             Assert.Equal((403, "InvalidClientTokenId"), (form.Status, form.Xml("Code")));
         }
@@ -37,10 +40,18 @@ public sealed class AccessKeyTests : IAsyncLifetime
     [InlineData("AWS4-ECDSA-P256-SHA256 Credential=a/20261222/sqs/aws4_request, SignedHeaders=host, Signature=0", "a")]
     [InlineData("AWS4-HMAC-SHA256 Credential=a", "")]
     [InlineData("Bearer a", "")]
-    public void TheAccessKeyIdIsReadFromTheSignature(string authorization, string id) => Assert.Equal(id, SqsEndpoint.AccessKeyId(authorization).ToString());
+    public void TheAccessKeyIdIsReadFromTheSignature(string authorization, string id) =>
+        Assert.Equal(id, SqsEndpoint.AccessKeyId(authorization).ToString());
 
-    private static string Signed(string id) => $"AWS4-HMAC-SHA256 Credential={id}/20261222/us-east-1/sqs/aws4_request, SignedHeaders=host;x-amz-date, Signature=00";
+    private static string Signed(string id) =>
+        $"AWS4-HMAC-SHA256 Credential={id}/20261222/us-east-1/sqs/aws4_request, SignedHeaders=host;x-amz-date, Signature=00";
 
     private Task<Reply> SendAsync(string path, string authorization, string body, params (string Name, string Value)[] headers) =>
-        _node.Http.SendAsync(HttpMethod.Post, path, Encoding.UTF8.GetBytes(body), "application/x-www-form-urlencoded", authorization.Length == 0 ? headers : [("Authorization", authorization), .. headers]);
+        _node.Http.SendAsync(
+            HttpMethod.Post,
+            path,
+            Encoding.UTF8.GetBytes(body),
+            "application/x-www-form-urlencoded",
+            authorization.Length == 0 ? headers : [("Authorization", authorization), .. headers]
+        );
 }

@@ -9,11 +9,13 @@ public sealed class AdmissionTests : IAsyncLifetime
 {
     private const int MaxConnections = 4;
 
-    private readonly TestNode _node = new(new Dictionary<string, string?>
-    {
-        ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
-        ["RaftQueue:DrainMs"] = "45000",
-    });
+    private readonly TestNode _node = new(
+        new Dictionary<string, string?>
+        {
+            ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
+            ["RaftQueue:DrainMs"] = "45000",
+        }
+    );
 
     public async Task InitializeAsync()
     {
@@ -35,20 +37,37 @@ public sealed class AdmissionTests : IAsyncLifetime
             handles.Add(message["ReceiptHandle"]!.GetValue<string>());
         }
 
-        Task<Reply>[] polls = [.. Enumerable.Range(0, MaxConnections)
-            .Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}"""))];
-        await Eventually.TrueAsync(() => _node.Host.RequestsInFlight == MaxConnections && _node.Host.Connections.Count == MaxConnections);
+        Task<Reply>[] polls =
+        [
+            .. Enumerable
+                .Range(0, MaxConnections)
+                .Select(_ => http.JsonAsync("ReceiveMessage", """{"QueueUrl":"awaited","WaitTimeSeconds":55}""")),
+        ];
+        await Eventually.TrueAsync(() =>
+            _node.Host.RequestsInFlight == MaxConnections && _node.Host.Connections.Count == MaxConnections
+        );
         Reply sent = await http.JsonAsync("SendMessage", """{"QueueUrl":"q","MessageBody":"m"}""");
         Assert.Equal((503, "com.amazonaws.sqs#ServiceUnavailable"), (sent.Status, sent.Json["__type"]!.GetValue<string>()));
         Reply inForm = await http.FormAsync("Action=SendMessage&QueueUrl=q&MessageBody=m");
         Assert.Equal((503, "ServiceUnavailable"), (inForm.Status, inForm.Xml("Code")));
 
-        Assert.Equal(200, (await http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[0]}}"}""")).Status);
+        Assert.Equal(
+            200,
+            (await http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[0]}}"}""")).Status
+        );
         string delete = $"Action=DeleteMessage&QueueUrl=begun&ReceiptHandle={handles[1]}";
         // A large form is not parsed until there is capacity for it, so it is not recognized as a delete.
         Assert.Equal(503, (await http.FormAsync($"{delete}&Long={new string('x', 16 * 1024)}")).Status);
         Assert.Equal(200, (await http.FormAsync(delete)).Status);
-        Assert.Equal(200, (await http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60,"Long":"{{new string('x', 16 * 1024)}}"}""")).Status);
+        Assert.Equal(
+            200,
+            (
+                await http.JsonAsync(
+                    "ChangeMessageVisibility",
+                    $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60,"Long":"{{new string('x', 16 * 1024)}}"}"""
+                )
+            ).Status
+        );
         Assert.All(polls, poll => Assert.False(poll.IsCompleted));
         await _node.Host.StopAsync("to end the polls");
         Assert.All(await Task.WhenAll(polls), poll => Assert.Equal(200, poll.Status));

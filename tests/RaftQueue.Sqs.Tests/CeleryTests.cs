@@ -20,8 +20,14 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
         string sent = isBase64 ? Convert.ToBase64String(Encoding.UTF8.GetBytes(body)) : body;
         string id = await _http.SendTextAsync("celery", sent);
         JsonNode job = (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json;
-        Assert.Equal(("shop.tasks.remind", 7, "scheduled"), (job["type"]!.GetValue<string>(), job["priority"]!.GetValue<int>(), job["state"]!.GetValue<string>()));
-        Assert.Equal(due.ToUnixTimeMilliseconds(), DateTimeOffset.Parse(job["runAt"]!.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds());
+        Assert.Equal(
+            ("shop.tasks.remind", 7, "scheduled"),
+            (job["type"]!.GetValue<string>(), job["priority"]!.GetValue<int>(), job["state"]!.GetValue<string>())
+        );
+        Assert.Equal(
+            due.ToUnixTimeMilliseconds(),
+            DateTimeOffset.Parse(job["runAt"]!.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
+        );
     }
 
     [Fact]
@@ -64,15 +70,32 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("7", "{}", "null")]
     public async Task ATaskWithInvalidTimesIsStillRecognized(string eta, string expires, string priority)
     {
-        string id = await _http.SendTextAsync("odd", $$"""{"headers":{"task":"t","id":"1","eta":{{eta}},"expires":{{expires}}},"properties":{"priority":{{priority}} } }""");
+        string id = await _http.SendTextAsync(
+            "odd",
+            $$"""{"headers":{"task":"t","id":"1","eta":{{eta}},"expires":{{expires}}},"properties":{"priority":{{priority}} } }"""
+        );
         Assert.Equal("t", (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["type"]!.GetValue<string>());
     }
 
-    private static string TaskText(string name, DateTimeOffset? due, DateTimeOffset? expires, int priority) => new JsonObject
-    {
-        ["body"] = "W1sxLCAxXSwge30sIHt9XQ==",
-        ["content-type"] = "application/json",
-        ["headers"] = new JsonObject { ["lang"] = "py", ["task"] = name, ["id"] = "5c1f", ["eta"] = due?.ToString("O"), ["expires"] = expires?.ToString("O"), ["retries"] = 0 },
-        ["properties"] = new JsonObject { ["correlation_id"] = "5c1f", ["priority"] = priority, ["delivery_tag"] = "9" },
-    }.ToJsonString();
+    private static string TaskText(string name, DateTimeOffset? due, DateTimeOffset? expires, int priority) =>
+        new JsonObject
+        {
+            ["body"] = "W1sxLCAxXSwge30sIHt9XQ==",
+            ["content-type"] = "application/json",
+            ["headers"] = new JsonObject
+            {
+                ["lang"] = "py",
+                ["task"] = name,
+                ["id"] = "5c1f",
+                ["eta"] = due?.ToString("O"),
+                ["expires"] = expires?.ToString("O"),
+                ["retries"] = 0,
+            },
+            ["properties"] = new JsonObject
+            {
+                ["correlation_id"] = "5c1f",
+                ["priority"] = priority,
+                ["delivery_tag"] = "9",
+            },
+        }.ToJsonString();
 }

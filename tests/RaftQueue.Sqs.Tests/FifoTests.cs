@@ -14,7 +14,8 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     {
         await _http.JsonAsync("CreateQueue", """{"QueueName":"order.fifo","Attributes":{"FifoQueue":"true"}}""");
         var numbers = new List<string>();
-        foreach (string body in new[] { "a1", "a2", "b1", "a3" }) numbers.Add((await SendAsync("order.fifo", body, body[..1], body)).Json["SequenceNumber"]!.GetValue<string>());
+        foreach (string body in new[] { "a1", "a2", "b1", "a3" })
+            numbers.Add((await SendAsync("order.fifo", body, body[..1], body)).Json["SequenceNumber"]!.GetValue<string>());
         Assert.Equal(numbers.Order(StringComparer.Ordinal), numbers);
         Assert.All(numbers, number => Assert.Equal(20, number.Length));
 
@@ -22,8 +23,16 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(["a1", "b1"], first.Select(Body));
         Assert.Equal(
             ("a", "a1", numbers[0]),
-            (first[0]["Attributes"]!["MessageGroupId"]!.GetValue<string>(), first[0]["Attributes"]!["MessageDeduplicationId"]!.GetValue<string>(), first[0]["Attributes"]!["SequenceNumber"]!.GetValue<string>()));
-        Reply attributes = await _http.JsonAsync("GetQueueAttributes", $$"""{"QueueUrl":"{{_http.AddressOf("order.fifo")}}","AttributeNames":["ApproximateNumberOfMessages","FifoQueue"]}""");
+            (
+                first[0]["Attributes"]!["MessageGroupId"]!.GetValue<string>(),
+                first[0]["Attributes"]!["MessageDeduplicationId"]!.GetValue<string>(),
+                first[0]["Attributes"]!["SequenceNumber"]!.GetValue<string>()
+            )
+        );
+        Reply attributes = await _http.JsonAsync(
+            "GetQueueAttributes",
+            $$"""{"QueueUrl":"{{_http.AddressOf("order.fifo")}}","AttributeNames":["ApproximateNumberOfMessages","FifoQueue"]}"""
+        );
         Assert.Equal("""{"Attributes":{"ApproximateNumberOfMessages":"2","FifoQueue":"true"}}""", attributes.Text);
         Assert.Empty(await ReceiveAllAsync("order.fifo"));
         await DeleteAsync("order.fifo", first[0]);
@@ -43,14 +52,19 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
         await SendAsync("twice.fifo", "again", "g", "same");
         Assert.Empty(await ReceiveAllAsync("twice.fifo"));
 
-        string? Same(string field) => first.Json[field]!.GetValue<string>() == second.Json[field]!.GetValue<string>() ? field : null;
+        string? Same(string field) =>
+            first.Json[field]!.GetValue<string>() == second.Json[field]!.GetValue<string>() ? field : null;
     }
 
     [Fact]
     public async Task DeduplicationCanBeContentBasedAndScopedToAGroup()
     {
-        await _http.JsonAsync("CreateQueue", """{"QueueName":"content.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true","DeduplicationScope":"messageGroup"}}""");
-        foreach ((string body, string group) in new[] { ("x", "g"), ("x", "g"), ("x", "h"), ("y", "i") }) Assert.Equal(200, (await SendAsync("content.fifo", body, group, null)).Status);
+        await _http.JsonAsync(
+            "CreateQueue",
+            """{"QueueName":"content.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true","DeduplicationScope":"messageGroup"}}"""
+        );
+        foreach ((string body, string group) in new[] { ("x", "g"), ("x", "g"), ("x", "h"), ("y", "i") })
+            Assert.Equal(200, (await SendAsync("content.fifo", body, group, null)).Status);
         Assert.Equal(["x", "x", "y"], (await ReceiveAllAsync("content.fifo")).Select(Body));
     }
 
@@ -87,7 +101,10 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("standard", ""","MessageDeduplicationId":"1" """, "InvalidParameterValue")]
     public async Task FifoParametersAreValidatedAgainstTheQueueType(string queue, string more, string error)
     {
-        Reply reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MessageBody":"m"{{more}}}""");
+        Reply reply = await _http.JsonAsync(
+            "SendMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MessageBody":"m"{{more}}}"""
+        );
         Assert.Equal((400, $"com.amazonaws.sqs#{error}"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
     }
 
@@ -96,14 +113,21 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("named.fifo", "false")]
     public async Task TheFifoAttributeMustMatchTheQueueName(string queue, string isFifo)
     {
-        Reply reply = await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"{{queue}}","Attributes":{"FifoQueue":"{{isFifo}}"} }""");
+        Reply reply = await _http.JsonAsync(
+            "CreateQueue",
+            $$"""{"QueueName":"{{queue}}","Attributes":{"FifoQueue":"{{isFifo}}"} }"""
+        );
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
     }
 
     [Fact]
     public async Task AGroupDoesNotBlockMessagesInAStandardQueue()
     {
-        for (int i = 0; i < 3; i++) await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("tenants")}}","MessageBody":"{{i}}","MessageGroupId":"ada"}""");
+        for (int i = 0; i < 3; i++)
+            await _http.JsonAsync(
+                "SendMessage",
+                $$"""{"QueueUrl":"{{_http.AddressOf("tenants")}}","MessageBody":"{{i}}","MessageGroupId":"ada"}"""
+            );
         JsonNode[] messages = await ReceiveAllAsync("tenants");
         Assert.Equal(["0", "1", "2"], messages.Select(Body));
         Assert.Equal("ada", messages[0]["Attributes"]!["MessageGroupId"]!.GetValue<string>());
@@ -111,20 +135,35 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
 
     private static string Body(JsonNode message) => message["Body"]!.GetValue<string>();
 
-    private Task<Reply> SendAsync(string queue, string body, string group, string? id) => _http.JsonAsync("SendMessage", new JsonObject
-    {
-        ["QueueUrl"] = _http.AddressOf(queue),
-        ["MessageBody"] = body,
-        ["MessageGroupId"] = group,
-        ["MessageDeduplicationId"] = id,
-    }.ToJsonString());
+    private Task<Reply> SendAsync(string queue, string body, string group, string? id) =>
+        _http.JsonAsync(
+            "SendMessage",
+            new JsonObject
+            {
+                ["QueueUrl"] = _http.AddressOf(queue),
+                ["MessageBody"] = body,
+                ["MessageGroupId"] = group,
+                ["MessageDeduplicationId"] = id,
+            }.ToJsonString()
+        );
 
     private async Task<JsonNode[]> ReceiveAllAsync(string queue)
     {
-        Reply reply = await _http.JsonAsync("ReceiveMessage", $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MaxNumberOfMessages":10,"AttributeNames":["All"]}""");
+        Reply reply = await _http.JsonAsync(
+            "ReceiveMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","MaxNumberOfMessages":10,"AttributeNames":["All"]}"""
+        );
         return [.. reply.Json["Messages"]?.AsArray().Select(message => message!) ?? []];
     }
 
     private async Task DeleteAsync(string queue, JsonNode message) =>
-        Assert.Equal(200, (await _http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","ReceiptHandle":"{{message["ReceiptHandle"]}}"}""")).Status);
+        Assert.Equal(
+            200,
+            (
+                await _http.JsonAsync(
+                    "DeleteMessage",
+                    $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","ReceiptHandle":"{{message["ReceiptHandle"]}}"}"""
+                )
+            ).Status
+        );
 }

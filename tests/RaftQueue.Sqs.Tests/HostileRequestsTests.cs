@@ -20,10 +20,22 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","MessageBod\ud800 and more":1}""", "SerializationException")]
     [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"\u0000"}""", "InvalidMessageContents")]
     [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","DelaySeconds":-1}""", "InvalidParameterValue")]
-    [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","DelaySeconds":99999999999999999999}""", "InvalidParameterValue")]
+    [InlineData(
+        "SendMessage",
+        """{"QueueUrl":"q","MessageBody":"m","DelaySeconds":99999999999999999999}""",
+        "InvalidParameterValue"
+    )]
     [InlineData("SendMessage", """{"QueueUrl":"a/b c","MessageBody":"m"}""", "InvalidParameterValue")]
-    [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"a":{"DataType":"Colour","StringValue":"x"}}}""", "InvalidParameterValue")]
-    [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"a":{"DataType":"Binary","BinaryValue":"%"}}}""", "InvalidParameterValue")]
+    [InlineData(
+        "SendMessage",
+        """{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"a":{"DataType":"Colour","StringValue":"x"}}}""",
+        "InvalidParameterValue"
+    )]
+    [InlineData(
+        "SendMessage",
+        """{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"a":{"DataType":"Binary","BinaryValue":"%"}}}""",
+        "InvalidParameterValue"
+    )]
     [InlineData("SendMessage", """{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"a":7}}""", "SerializationException")]
     [InlineData("ReceiveMessage", """{"QueueUrl":"q","MaxNumberOfMessages":0}""", "InvalidParameterValue")]
     [InlineData("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":"soon"}""", "InvalidParameterValue")]
@@ -61,7 +73,10 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [Fact]
     public async Task AnOversizedMessageIsRejected()
     {
-        Reply reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', (1 << 20) + 1)}}"}""");
+        Reply reply = await _http.JsonAsync(
+            "SendMessage",
+            $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', (1 << 20) + 1)}}"}"""
+        );
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
         reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', 9 << 20)}}"}""");
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
@@ -85,13 +100,21 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
     [InlineData("/v1/queues", 405)]
     [InlineData("/123456789012/q", 200)]
     [InlineData("/123456789012/q/r", 400)]
-    public async Task OnlyValidQueuePathsAreRoutedToSqs(string path, int status) => Assert.Equal(status, (await _http.FormAsync("Action=ReceiveMessage", path)).Status);
+    public async Task OnlyValidQueuePathsAreRoutedToSqs(string path, int status) =>
+        Assert.Equal(status, (await _http.FormAsync("Action=ReceiveMessage", path)).Status);
 
     /// <summary>A job enqueued through the HTTP API may contain arbitrary headers and payloads.</summary>
     [Fact]
     public async Task AnHttpApiJobWithMalformedSqsHeadersIsDelivered()
     {
-        string[] attributes = ["""{"a":{"type":null,"value":null}}""", """{"a":7}""", "[", "in payload", """{"a":{"type":"Binary","base64":"%"}}"""];
+        string[] attributes =
+        [
+            """{"a":{"type":null,"value":null}}""",
+            """{"a":7}""",
+            "[",
+            "in payload",
+            """{"a":{"type":"Binary","base64":"%"}}""",
+        ];
         foreach (string kept in attributes)
         {
             string job = new JsonObject
@@ -101,9 +124,20 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
                 ["headers"] = new JsonObject { ["sqs.attributes"] = kept, ["AWSTraceHeader"] = "t\u0002" },
             }.ToJsonString();
             Assert.Equal(201, (await _http.PostAsync("/v1/queues/forged/jobs", job)).Status);
-            Reply received = await _http.FormAsync("Action=ReceiveMessage&AttributeName.1=All&MessageAttributeName.1=All", "/000000000000/forged");
+            Reply received = await _http.FormAsync(
+                "Action=ReceiveMessage&AttributeName.1=All&MessageAttributeName.1=All",
+                "/000000000000/forged"
+            );
             Assert.Equal((200, """{"body":1}"""), (received.Status, received.Xml("Body")));
-            Assert.Equal(200, (await _http.FormAsync($"Action=DeleteMessage&ReceiptHandle={received.Xml("ReceiptHandle")}", "/000000000000/forged")).Status);
+            Assert.Equal(
+                200,
+                (
+                    await _http.FormAsync(
+                        $"Action=DeleteMessage&ReceiptHandle={received.Xml("ReceiptHandle")}",
+                        "/000000000000/forged"
+                    )
+                ).Status
+            );
         }
     }
 

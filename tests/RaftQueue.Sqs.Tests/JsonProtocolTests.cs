@@ -13,18 +13,32 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     public async Task AMessageIsSentReceivedAndDeleted()
     {
         Reply created = await _http.JsonAsync("CreateQueue", """{"QueueName":"way","Attributes":{"VisibilityTimeout":"60"}}""");
-        Assert.Equal((200, "application/x-amz-json-1.0", _http.AddressOf("way")), (created.Status, created.Message.Content.Headers.ContentType!.MediaType, created.Json["QueueUrl"]!.GetValue<string>()));
+        Assert.Equal(
+            (200, "application/x-amz-json-1.0", _http.AddressOf("way")),
+            (created.Status, created.Message.Content.Headers.ContentType!.MediaType, created.Json["QueueUrl"]!.GetValue<string>())
+        );
 
-        Reply sent = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("way")}}","MessageBody":"hello"}""");
+        Reply sent = await _http.JsonAsync(
+            "SendMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf("way")}}","MessageBody":"hello"}"""
+        );
         Assert.Equal("5d41402abc4b2a76b9719d911017c592", sent.Json["MD5OfMessageBody"]!.GetValue<string>());
 
-        JsonNode message = (await _http.ReceiveAsync("way", ""","AttributeNames":["ApproximateReceiveCount"],"WaitTimeSeconds":5"""))!;
-        Assert.Equal(("hello", "5d41402abc4b2a76b9719d911017c592"), (message["Body"]!.GetValue<string>(), message["MD5OfBody"]!.GetValue<string>()));
+        JsonNode message = (
+            await _http.ReceiveAsync("way", ""","AttributeNames":["ApproximateReceiveCount"],"WaitTimeSeconds":5""")
+        )!;
+        Assert.Equal(
+            ("hello", "5d41402abc4b2a76b9719d911017c592"),
+            (message["Body"]!.GetValue<string>(), message["MD5OfBody"]!.GetValue<string>())
+        );
         Assert.Equal(sent.Json["MessageId"]!.GetValue<string>(), message["MessageId"]!.GetValue<string>());
         Assert.Equal("""{"ApproximateReceiveCount":"1"}""", message["Attributes"]!.ToJsonString());
         Assert.Null(await _http.ReceiveAsync("way"));
 
-        Reply deleted = await _http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"{{_http.AddressOf("way")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}"}""");
+        Reply deleted = await _http.JsonAsync(
+            "DeleteMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf("way")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}"}"""
+        );
         Assert.Equal((200, "{}"), (deleted.Status, deleted.Text));
         Reply job = await _http.GetReplyAsync($"/v1/jobs/{message["MessageId"]}");
         Assert.Equal(("succeeded", "hello"), (job.Json["state"]!.GetValue<string>(), job.Json["payload"]!.GetValue<string>()));
@@ -36,20 +50,28 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [InlineData(" {}", "\" {}\"")]
     [InlineData("12", "\"12\"")]
     [InlineData("{broken}", "\"{broken}\"")]
-    [InlineData("""["\ud800"]""", """
-        "[\"\\ud800\"]"
-        """)]
-    [InlineData("a\r\n\t\"Grüße\" 😀", """
-        "a\r\n\t\"Grüße\" 😀"
-        """)]
+    [InlineData(
+        """["\ud800"]""",
+        """
+            "[\"\\ud800\"]"
+            """
+    )]
+    [InlineData(
+        "a\r\n\t\"Grüße\" 😀",
+        """
+            "a\r\n\t\"Grüße\" 😀"
+            """
+    )]
     public async Task ABodyIsStoredAsAReadablePayloadAndRoundTrips(string body, string payload)
     {
         string id = await _http.SendTextAsync("bodies", body);
         JsonNode message = (await _http.ReceiveAsync("bodies"))!;
         Assert.Equal((id, body), (message["MessageId"]!.GetValue<string>(), message["Body"]!.GetValue<string>()));
         string job = (await _http.GetReplyAsync($"/v1/jobs/{id}")).Text;
-        if (payload.Contains("😀", StringComparison.Ordinal)) Assert.Equal(body, JsonNode.Parse(job)!["payload"]!.GetValue<string>());
-        else Assert.Contains($"\"payload\":{payload}", job, StringComparison.Ordinal);
+        if (payload.Contains("😀", StringComparison.Ordinal))
+            Assert.Equal(body, JsonNode.Parse(job)!["payload"]!.GetValue<string>());
+        else
+            Assert.Contains($"\"payload\":{payload}", job, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -72,18 +94,35 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     {
         string queue = $"attributes-{length}";
         string text = new('x', length);
-        Reply sent = await _http.JsonAsync("SendMessage", $$$"""
+        Reply sent = await _http.JsonAsync(
+            "SendMessage",
+            $$$"""
             {"QueueUrl":"{{{_http.AddressOf(queue)}}}","MessageBody":"{\"to\":\"ada\"}",
              "MessageAttributes":{"text":{"DataType":"String","StringValue":"{{{text}}}"},"count":{"DataType":"Number.int","StringValue":"3"},"raw":{"DataType":"Binary","BinaryValue":"AAH/"} },
              "MessageSystemAttributes":{"AWSTraceHeader":{"DataType":"String","StringValue":"Root=1"} } }
-            """);
+            """
+        );
         Assert.Equal(200, sent.Status);
-        JsonNode message = (await _http.ReceiveAsync(queue, ""","MessageAttributeNames":["All"],"MessageSystemAttributeNames":["AWSTraceHeader"],"VisibilityTimeout":0"""))!;
+        JsonNode message = (
+            await _http.ReceiveAsync(
+                queue,
+                ""","MessageAttributeNames":["All"],"MessageSystemAttributeNames":["AWSTraceHeader"],"VisibilityTimeout":0"""
+            )
+        )!;
         Assert.Equal("""{"to":"ada"}""", message["Body"]!.GetValue<string>());
         Assert.Equal(text, message["MessageAttributes"]!["text"]!["StringValue"]!.GetValue<string>());
-        Assert.Equal(("3", "Number.int"), (message["MessageAttributes"]!["count"]!["StringValue"]!.GetValue<string>(), message["MessageAttributes"]!["count"]!["DataType"]!.GetValue<string>()));
+        Assert.Equal(
+            ("3", "Number.int"),
+            (
+                message["MessageAttributes"]!["count"]!["StringValue"]!.GetValue<string>(),
+                message["MessageAttributes"]!["count"]!["DataType"]!.GetValue<string>()
+            )
+        );
         Assert.Equal("AAH/", message["MessageAttributes"]!["raw"]!["BinaryValue"]!.GetValue<string>());
-        Assert.Equal(sent.Json["MD5OfMessageAttributes"]!.GetValue<string>(), message["MD5OfMessageAttributes"]!.GetValue<string>());
+        Assert.Equal(
+            sent.Json["MD5OfMessageAttributes"]!.GetValue<string>(),
+            message["MD5OfMessageAttributes"]!.GetValue<string>()
+        );
         Assert.Equal("""{"AWSTraceHeader":"Root=1"}""", message["Attributes"]!.ToJsonString());
 
         JsonNode again = (await _http.ReceiveAsync(queue, ""","MessageAttributeNames":["co.*"],"WaitTimeSeconds":5"""))!;
@@ -94,12 +133,17 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         foreach (JsonNode shown in new[] { job, await ListedAsync("payload,attributes") })
         {
             Assert.Equal("""{"to":"ada"}""", shown["payload"]!.ToJsonString());
-            Assert.Equal($$$"""{"count":{"type":"Number.int","value":"3"},"raw":{"type":"Binary","base64":"AAH/"},"text":{"type":"String","value":"{{{text}}}"}}""", shown["attributes"]!.ToJsonString());
+            Assert.Equal(
+                $$$"""{"count":{"type":"Number.int","value":"3"},"raw":{"type":"Binary","base64":"AAH/"},"text":{"type":"String","value":"{{{text}}}"}}""",
+                shown["attributes"]!.ToJsonString()
+            );
         }
 
-        foreach (JsonNode shown in new[] { job, await ListedAsync("headers") }) Assert.Equal("""{"AWSTraceHeader":"Root=1"}""", shown["headers"]!.ToJsonString());
+        foreach (JsonNode shown in new[] { job, await ListedAsync("headers") })
+            Assert.Equal("""{"AWSTraceHeader":"Root=1"}""", shown["headers"]!.ToJsonString());
 
-        async Task<JsonNode> ListedAsync(string fields) => (await _http.GetReplyAsync($"/v1/jobs?queue={queue}&fields={fields}")).Json["jobs"]![0]!;
+        async Task<JsonNode> ListedAsync(string fields) =>
+            (await _http.GetReplyAsync($"/v1/jobs?queue={queue}&fields={fields}")).Json["jobs"]![0]!;
     }
 
     /// <summary>Spring Cloud AWS accepts only UUIDs as message ids.</summary>
@@ -118,11 +162,15 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AnAttributeCanSetTheDelay()
     {
-        string request = $$$"""{"QueueUrl":"{{{_http.AddressOf("far")}}}","MessageBody":"m","DelaySeconds":0,"MessageAttributes":{"RaftQueue.DelayMs":{"DataType":"Number","StringValue":"VALUE"} } }""";
+        string request =
+            $$$"""{"QueueUrl":"{{{_http.AddressOf("far")}}}","MessageBody":"m","DelaySeconds":0,"MessageAttributes":{"RaftQueue.DelayMs":{"DataType":"Number","StringValue":"VALUE"} } }""";
         Reply sent = await _http.JsonAsync("SendMessage", request.Replace("VALUE", "7200000", StringComparison.Ordinal));
         JsonNode job = (await _http.GetReplyAsync($"/v1/jobs/{sent.Json["MessageId"]}")).Json;
         Assert.Equal(7_200_000, (Time("runAt") - Time("createdAt")).TotalMilliseconds);
-        Assert.Equal(400, (await _http.JsonAsync("SendMessage", request.Replace("VALUE", "soon", StringComparison.Ordinal))).Status);
+        Assert.Equal(
+            400,
+            (await _http.JsonAsync("SendMessage", request.Replace("VALUE", "soon", StringComparison.Ordinal))).Status
+        );
 
         DateTimeOffset Time(string name) => job[name]!.GetValue<DateTimeOffset>();
     }
@@ -149,13 +197,27 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         JsonNode second = (await _http.ReceiveAsync("hidden", ""","WaitTimeSeconds":5,"AttributeNames":["All"]"""))!;
         Assert.Equal("2", second["Attributes"]!["ApproximateReceiveCount"]!.GetValue<string>());
 
-        Reply late = await _http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{first["ReceiptHandle"]}}","VisibilityTimeout":5}""");
-        Assert.Equal((400, "com.amazonaws.sqs#ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid;Sender"), (late.Status, late.Json["__type"]!.GetValue<string>(), late.Header("x-amzn-query-error")));
-        Reply deleted = await _http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{first["ReceiptHandle"]}}"}""");
+        Reply late = await _http.JsonAsync(
+            "ChangeMessageVisibility",
+            $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{first["ReceiptHandle"]}}","VisibilityTimeout":5}"""
+        );
+        Assert.Equal(
+            (400, "com.amazonaws.sqs#ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid;Sender"),
+            (late.Status, late.Json["__type"]!.GetValue<string>(), late.Header("x-amzn-query-error"))
+        );
+        Reply deleted = await _http.JsonAsync(
+            "DeleteMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{first["ReceiptHandle"]}}"}"""
+        );
         Assert.Equal(200, deleted.Status);
 
-        async Task<int> ChangeAsync(JsonNode message, int seconds) => (await _http.JsonAsync(
-            "ChangeMessageVisibility", $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":{{seconds}}}""")).Status;
+        async Task<int> ChangeAsync(JsonNode message, int seconds) =>
+            (
+                await _http.JsonAsync(
+                    "ChangeMessageVisibility",
+                    $$"""{"QueueUrl":"{{_http.AddressOf("hidden")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":{{seconds}}}"""
+                )
+            ).Status;
     }
 
     [Fact]
@@ -166,24 +228,44 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         {
             JsonNode message = (await _http.ReceiveAsync("stubborn", ""","WaitTimeSeconds":5"""))!;
             Assert.Equal(id, message["MessageId"]!.GetValue<string>());
-            await _http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"{{_http.AddressOf("stubborn")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":0}""");
+            await _http.JsonAsync(
+                "ChangeMessageVisibility",
+                $$"""{"QueueUrl":"{{_http.AddressOf("stubborn")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":0}"""
+            );
         }
     }
 
     [Fact]
     public async Task QueuesReportTheirAttributes()
     {
-        await _http.JsonAsync("CreateQueue", """{"QueueName":"told","Attributes":{"VisibilityTimeout":"45","DelaySeconds":"0","ReceiveMessageWaitTimeSeconds":"1"}}""");
+        await _http.JsonAsync(
+            "CreateQueue",
+            """{"QueueName":"told","Attributes":{"VisibilityTimeout":"45","DelaySeconds":"0","ReceiveMessageWaitTimeSeconds":"1"}}"""
+        );
         await _http.JsonAsync("CreateQueue", """{"QueueName":"told"}""");
         await _http.SendTextAsync("told", "1");
         await _http.SendTextAsync("told", "2");
         Assert.NotNull(await _http.ReceiveAsync("told"));
-        await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","MessageBody":"later","DelaySeconds":7200}""");
-        Reply reply = await _http.JsonAsync("GetQueueAttributes", $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","AttributeNames":["All"]}""");
+        await _http.JsonAsync(
+            "SendMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","MessageBody":"later","DelaySeconds":7200}"""
+        );
+        Reply reply = await _http.JsonAsync(
+            "GetQueueAttributes",
+            $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","AttributeNames":["All"]}"""
+        );
         JsonNode reported = reply.Json["Attributes"]!;
         Assert.Equal(
             ("1", "1", "1", "45", "1", "arn:aws:sqs:us-east-1:000000000000:told"),
-            (Of("ApproximateNumberOfMessages"), Of("ApproximateNumberOfMessagesNotVisible"), Of("ApproximateNumberOfMessagesDelayed"), Of("VisibilityTimeout"), Of("ReceiveMessageWaitTimeSeconds"), Of("QueueArn")));
+            (
+                Of("ApproximateNumberOfMessages"),
+                Of("ApproximateNumberOfMessagesNotVisible"),
+                Of("ApproximateNumberOfMessagesDelayed"),
+                Of("VisibilityTimeout"),
+                Of("ReceiveMessageWaitTimeSeconds"),
+                Of("QueueArn")
+            )
+        );
         // Clients parse these as 32-bit integers and fail if they are missing. Messages are kept indefinitely unless a retention
         // period is set.
         Assert.Equal(("1048576", "2147483647"), (Of("MaximumMessageSize"), Of("MessageRetentionPeriod")));
@@ -198,22 +280,30 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Null(await _http.ReceiveAsync("nobody-made-it"));
         Reply address = await _http.JsonAsync("GetQueueUrl", """{"QueueName":"nobody-made-it"}""");
         Assert.Equal((200, _http.AddressOf("nobody-made-it")), (address.Status, address.Json["QueueUrl"]!.GetValue<string>()));
-        Reply attributes = await _http.JsonAsync("GetQueueAttributes", $$"""{"QueueUrl":"{{_http.AddressOf("nobody-made-it")}}","AttributeNames":["ApproximateNumberOfMessages"]}""");
+        Reply attributes = await _http.JsonAsync(
+            "GetQueueAttributes",
+            $$"""{"QueueUrl":"{{_http.AddressOf("nobody-made-it")}}","AttributeNames":["ApproximateNumberOfMessages"]}"""
+        );
         Assert.Equal("""{"Attributes":{"ApproximateNumberOfMessages":"0"}}""", attributes.Text);
     }
 
     [Fact]
     public async Task QueuesAreListedByPrefix()
     {
-        foreach (string name in new[] { "list-b", "list-a", "list-c", "other" }) await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"{{name}}"}""");
+        foreach (string name in new[] { "list-b", "list-a", "list-c", "other" })
+            await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"{{name}}"}""");
         Reply all = await _http.JsonAsync("ListQueues", """{"QueueNamePrefix":"list-"}""");
         Assert.Equal([_http.AddressOf("list-a"), _http.AddressOf("list-b"), _http.AddressOf("list-c")], Names(all));
         Reply first = await _http.JsonAsync("ListQueues", """{"QueueNamePrefix":"list-","MaxResults":2}""");
         Assert.Equal([_http.AddressOf("list-a"), _http.AddressOf("list-b")], Names(first));
-        Reply second = await _http.JsonAsync("ListQueues", $$"""{"QueueNamePrefix":"list-","MaxResults":2,"NextToken":"{{first.Json["NextToken"]}}"}""");
+        Reply second = await _http.JsonAsync(
+            "ListQueues",
+            $$"""{"QueueNamePrefix":"list-","MaxResults":2,"NextToken":"{{first.Json["NextToken"]}}"}"""
+        );
         Assert.Equal([_http.AddressOf("list-c")], Names(second));
         Assert.Null(second.Json["NextToken"]);
 
-        static IEnumerable<string> Names(Reply reply) => reply.Json["QueueUrls"]!.AsArray().Select(address => address!.GetValue<string>());
+        static IEnumerable<string> Names(Reply reply) =>
+            reply.Json["QueueUrls"]!.AsArray().Select(address => address!.GetValue<string>());
     }
 }

@@ -36,8 +36,14 @@ public sealed class OutageTests
         Assert.False(refused.IsCompleted);
 
         Reply late = await refused;
-        Assert.Equal((503, "com.amazonaws.sqs#ServiceUnavailable", "1", "1000"), (late.Status, late.Json["__type"]!.GetValue<string>(), late.Header("Retry-After"), late.Header("x-amz-retry-after")));
-        Assert.Equal((503, "Receiver", "ServiceUnavailable"), ((await inForm).Status, (await inForm).Xml("Type"), (await inForm).Xml("Code")));
+        Assert.Equal(
+            (503, "com.amazonaws.sqs#ServiceUnavailable", "1", "1000"),
+            (late.Status, late.Json["__type"]!.GetValue<string>(), late.Header("Retry-After"), late.Header("x-amz-retry-after"))
+        );
+        Assert.Equal(
+            (503, "Receiver", "ServiceUnavailable"),
+            ((await inForm).Status, (await inForm).Xml("Type"), (await inForm).Xml("Code"))
+        );
 
         Task<Reply>[] held =
         [

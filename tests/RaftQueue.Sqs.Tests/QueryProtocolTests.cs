@@ -12,25 +12,41 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AMessageIsSentReceivedAndDeleted()
     {
-        Reply created = await _http.FormAsync("Action=CreateQueue&QueueName=way&Attribute.1.Name=VisibilityTimeout&Attribute.1.Value=60");
+        Reply created = await _http.FormAsync(
+            "Action=CreateQueue&QueueName=way&Attribute.1.Name=VisibilityTimeout&Attribute.1.Value=60"
+        );
         Assert.Equal((200, _http.AddressOf("way")), (created.Status, created.Xml("QueueUrl")));
         Reply sent = await _http.FormAsync(
             $"Action=SendMessage&QueueUrl={Uri.EscapeDataString(_http.AddressOf("way"))}&MessageBody=a+b%0D%0A%3Cc%3E%C3%BC&DelaySeconds=0"
-            + "&MessageAttribute.2.Name=n&MessageAttribute.2.Value.DataType=Number&MessageAttribute.2.Value.StringValue=7"
-            + "&MessageAttribute.1.Name=s&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Value.StringValue=x%26y");
+                + "&MessageAttribute.2.Name=n&MessageAttribute.2.Value.DataType=Number&MessageAttribute.2.Value.StringValue=7"
+                + "&MessageAttribute.1.Name=s&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Value.StringValue=x%26y"
+        );
         Assert.Equal(200, sent.Status);
 
         // Celery identifies the queue only by posting to the queue's URL.
         Reply received = await _http.FormAsync(
-            "Action=ReceiveMessage&MaxNumberOfMessages=10&WaitTimeSeconds=10&AttributeName.1=ApproximateReceiveCount&MessageAttributeName.1=All", "/000000000000/way");
-        Assert.Equal(("a b\r\n<c>ü", sent.Xml("MD5OfMessageBody"), sent.Xml("MessageId")), (received.Xml("Body"), received.Xml("MD5OfBody"), received.Xml("MessageId")));
+            "Action=ReceiveMessage&MaxNumberOfMessages=10&WaitTimeSeconds=10&AttributeName.1=ApproximateReceiveCount&MessageAttributeName.1=All",
+            "/000000000000/way"
+        );
+        Assert.Equal(
+            ("a b\r\n<c>ü", sent.Xml("MD5OfMessageBody"), sent.Xml("MessageId")),
+            (received.Xml("Body"), received.Xml("MD5OfBody"), received.Xml("MessageId"))
+        );
         Assert.Equal(sent.Xml("MD5OfMessageAttributes"), received.Xml("MD5OfMessageAttributes"));
         XElement attribute = received.Elements("Attribute").Single();
         Assert.Equal("ApproximateReceiveCount1", attribute.Value);
         Assert.Equal(["n7Number", "sx&yString"], received.Elements("MessageAttribute").Select(one => one.Value));
 
         string handle = received.Xml("ReceiptHandle")!;
-        Assert.Equal(200, (await _http.FormAsync($"Action=ChangeMessageVisibility&ReceiptHandle={handle}&VisibilityTimeout=90", "/000000000000/way")).Status);
+        Assert.Equal(
+            200,
+            (
+                await _http.FormAsync(
+                    $"Action=ChangeMessageVisibility&ReceiptHandle={handle}&VisibilityTimeout=90",
+                    "/000000000000/way"
+                )
+            ).Status
+        );
         Reply deleted = await _http.FormAsync($"Action=DeleteMessage&ReceiptHandle={handle}", "/000000000000/way");
         Assert.Equal(200, deleted.Status);
         Assert.NotEqual("", deleted.Xml("RequestId"));
@@ -42,10 +58,19 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     {
         await _http.FormAsync("Action=CreateQueue&QueueName=told-1");
         await _http.FormAsync("Action=CreateQueue&QueueName=told-2");
-        Assert.Equal([_http.AddressOf("told-1"), _http.AddressOf("told-2")], (await _http.FormAsync("Action=ListQueues&QueueNamePrefix=told")).Elements("QueueUrl").Select(one => one.Value));
+        Assert.Equal(
+            [_http.AddressOf("told-1"), _http.AddressOf("told-2")],
+            (await _http.FormAsync("Action=ListQueues&QueueNamePrefix=told")).Elements("QueueUrl").Select(one => one.Value)
+        );
         Assert.Equal(_http.AddressOf("told-1"), (await _http.FormAsync("Action=GetQueueUrl&QueueName=told-1")).Xml("QueueUrl"));
-        Reply attributes = await _http.FormAsync("Action=GetQueueAttributes&AttributeName.1=VisibilityTimeout&AttributeName.2=ApproximateNumberOfMessages", "/000000000000/told-1");
-        Assert.Equal(["VisibilityTimeout30", "ApproximateNumberOfMessages0"], attributes.Elements("Attribute").Select(one => one.Value));
+        Reply attributes = await _http.FormAsync(
+            "Action=GetQueueAttributes&AttributeName.1=VisibilityTimeout&AttributeName.2=ApproximateNumberOfMessages",
+            "/000000000000/told-1"
+        );
+        Assert.Equal(
+            ["VisibilityTimeout30", "ApproximateNumberOfMessages0"],
+            attributes.Elements("Attribute").Select(one => one.Value)
+        );
     }
 
     [Fact]

@@ -24,26 +24,44 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AMessageThatFailsTooOftenGoesToTheDeadLetterQueue()
     {
-        Reply set = await _http.JsonAsync("SetQueueAttributes", $$"""
-            {"QueueUrl":"{{_http.AddressOf("work")}}","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:work-dead\",\"maxReceiveCount\":\"2\"}"} }
-            """);
+        Reply set = await _http.JsonAsync(
+            "SetQueueAttributes",
+            $$"""
+            {"QueueUrl":"{{_http.AddressOf(
+                "work"
+            )}}","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"arn:aws:sqs:us-east-1:000000000000:work-dead\",\"maxReceiveCount\":\"2\"}"} }
+            """
+        );
         Assert.Equal(200, set.Status);
         Assert.Equal(
-            """{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:work-dead","maxReceiveCount":2}""", (await AttributesAsync("work"))["RedrivePolicy"]!.GetValue<string>());
+            """{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:work-dead","maxReceiveCount":2}""",
+            (await AttributesAsync("work"))["RedrivePolicy"]!.GetValue<string>()
+        );
         string id = await _http.SendTextAsync("work", "bad");
         for (int i = 0; i < 2; i++)
         {
             JsonNode message = (await _http.ReceiveAsync("work", ""","WaitTimeSeconds":5"""))!;
-            await _http.JsonAsync("ChangeMessageVisibility", $$"""{"QueueUrl":"{{_http.AddressOf("work")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":0}""");
+            await _http.JsonAsync(
+                "ChangeMessageVisibility",
+                $$"""{"QueueUrl":"{{_http.AddressOf("work")}}","ReceiptHandle":"{{message["ReceiptHandle"]}}","VisibilityTimeout":0}"""
+            );
         }
 
-        JsonNode dead = (await _http.ReceiveAsync("work-dead", ""","WaitTimeSeconds":10,"AttributeNames":["DeadLetterQueueSourceArn"]"""))!;
-        Assert.Equal(("bad", "arn:aws:sqs:us-east-1:000000000000:work"), (dead["Body"]!.GetValue<string>(), dead["Attributes"]!["DeadLetterQueueSourceArn"]!.GetValue<string>()));
+        JsonNode dead = (
+            await _http.ReceiveAsync("work-dead", ""","WaitTimeSeconds":10,"AttributeNames":["DeadLetterQueueSourceArn"]""")
+        )!;
+        Assert.Equal(
+            ("bad", "arn:aws:sqs:us-east-1:000000000000:work"),
+            (dead["Body"]!.GetValue<string>(), dead["Attributes"]!["DeadLetterQueueSourceArn"]!.GetValue<string>())
+        );
         // the id is preserved so that the message can be traced in logs
         Assert.Equal(id, dead["MessageId"]!.GetValue<string>());
         Assert.Null(await _http.ReceiveAsync("work"));
 
-        await _http.FormAsync("Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=", "/000000000000/work");
+        await _http.FormAsync(
+            "Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=",
+            "/000000000000/work"
+        );
         Assert.Null((await AttributesAsync("work"))["RedrivePolicy"]);
     }
 
@@ -51,10 +69,14 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     public async Task MessagesInADeadLetterQueueCanBeReceivedRepeatedly()
     {
         string arn = (await AttributesAsync("seen-dead"))["QueueArn"]!.GetValue<string>();
-        await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"seen","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"{{arn}}\",\"maxReceiveCount\":1}"} }""");
+        await _http.JsonAsync(
+            "CreateQueue",
+            $$"""{"QueueName":"seen","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"{{arn}}\",\"maxReceiveCount\":1}"} }"""
+        );
         await _http.SendTextAsync("seen", "m");
         Assert.NotNull(await _http.ReceiveAsync("seen", ""","VisibilityTimeout":0"""));
-        for (int i = 0; i < 26; i++) Assert.NotNull(await _http.ReceiveAsync("seen-dead", ""","VisibilityTimeout":0,"WaitTimeSeconds":4"""));
+        for (int i = 0; i < 26; i++)
+            Assert.NotNull(await _http.ReceiveAsync("seen-dead", ""","VisibilityTimeout":0,"WaitTimeSeconds":4"""));
     }
 
     [Fact]
@@ -62,13 +84,17 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     {
         string arn = (await AttributesAsync("back-dead"))["QueueArn"]!.GetValue<string>();
         Assert.Equal(400, (await _http.JsonAsync("StartMessageMoveTask", $$"""{"SourceArn":"{{arn}}"}""")).Status);
-        await _http.JsonAsync("CreateQueue", $$"""{"QueueName":"back","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"{{arn}}\",\"maxReceiveCount\":1}"} }""");
+        await _http.JsonAsync(
+            "CreateQueue",
+            $$"""{"QueueName":"back","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"{{arn}}\",\"maxReceiveCount\":1}"} }"""
+        );
         Reply sources = await _http.JsonAsync("ListDeadLetterSourceQueues", """{"QueueUrl":"back-dead"}""");
         Assert.Equal($$"""{"queueUrls":["{{_http.AddressOf("back")}}"]}""", sources.Text);
         await _http.SendTextAsync("back", "m");
         Assert.NotNull(await _http.ReceiveAsync("back", ""","VisibilityTimeout":0"""));
-        await Eventually.TrueAsync(
-            async () => (await AttributesAsync("back-dead"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "1");
+        await Eventually.TrueAsync(async () =>
+            (await AttributesAsync("back-dead"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "1"
+        );
 
         Reply task = await _http.JsonAsync("StartMessageMoveTask", $$"""{"SourceArn":"{{arn}}"}""");
         Assert.Equal("m", (await _http.ReceiveAsync("back", ""","WaitTimeSeconds":10"""))!["Body"]!.GetValue<string>());
@@ -80,8 +106,14 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     public async Task ADeadLetterQueueNameMayContainAColon()
     {
         string arn = (await AttributesAsync("mail:dead"))["QueueArn"]!.GetValue<string>();
-        await _http.FormAsync($"Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=%7B%22deadLetterTargetArn%22:%22{arn}%22,%22maxReceiveCount%22:3%7D", "/000000000000/mail");
-        Assert.Equal("mail:dead", (await _http.GetReplyAsync("/v1/queues/mail")).Json["settings"]!["deadLetterQueue"]!.GetValue<string>());
+        await _http.FormAsync(
+            $"Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=%7B%22deadLetterTargetArn%22:%22{arn}%22,%22maxReceiveCount%22:3%7D",
+            "/000000000000/mail"
+        );
+        Assert.Equal(
+            "mail:dead",
+            (await _http.GetReplyAsync("/v1/queues/mail")).Json["settings"]!["deadLetterQueue"]!.GetValue<string>()
+        );
     }
 
     [Fact]
@@ -90,8 +122,9 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         await _http.JsonAsync("CreateQueue", """{"QueueName":"gone"}""");
         await _http.SendTextAsync("gone", "1");
         Assert.Equal(200, (await _http.JsonAsync("PurgeQueue", $$"""{"QueueUrl":"{{_http.AddressOf("gone")}}"}""")).Status);
-        await Eventually.TrueAsync(
-            async () => (await AttributesAsync("gone"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "0");
+        await Eventually.TrueAsync(async () =>
+            (await AttributesAsync("gone"))["ApproximateNumberOfMessages"]!.GetValue<string>() == "0"
+        );
         Assert.Null(await _http.ReceiveAsync("gone"));
 
         await _http.SendTextAsync("gone", "2");
@@ -123,7 +156,10 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         await _http.JsonAsync("UntagQueue", $$"""{"QueueUrl":"{{_http.AddressOf("tagged")}}","TagKeys":["env","never"]}""");
         Reply tags = await _http.JsonAsync("ListQueueTags", $$"""{"QueueUrl":"{{_http.AddressOf("tagged")}}"}""");
         Assert.Equal("""{"Tags":{"team":"b","cost":""}}""", tags.Text);
-        Assert.Equal(["teamb", "cost"], (await _http.FormAsync("Action=ListQueueTags", "/000000000000/tagged")).Elements("Tag").Select(tag => tag.Value));
+        Assert.Equal(
+            ["teamb", "cost"],
+            (await _http.FormAsync("Action=ListQueueTags", "/000000000000/tagged")).Elements("Tag").Select(tag => tag.Value)
+        );
         Reply invalid = await _http.JsonAsync("TagQueue", $$"""{"QueueUrl":"{{_http.AddressOf("tagged")}}","Tags":{"":"x"} }""");
         Assert.Equal(400, invalid.Status);
 
@@ -137,11 +173,19 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     {
         await _http.JsonAsync("CreateQueue", """{"QueueName":"slow","Attributes":{"DelaySeconds":"3600"}}""");
         await _http.SendTextAsync("slow", "later");
-        await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{_http.AddressOf("slow")}}","MessageBody":"now","DelaySeconds":0}""");
+        await _http.JsonAsync(
+            "SendMessage",
+            $$"""{"QueueUrl":"{{_http.AddressOf("slow")}}","MessageBody":"now","DelaySeconds":0}"""
+        );
         Assert.Equal("now", (await _http.ReceiveAsync("slow"))!["Body"]!.GetValue<string>());
         Assert.Null(await _http.ReceiveAsync("slow"));
     }
 
     private async Task<JsonNode> AttributesAsync(string queue) =>
-        (await _http.JsonAsync("GetQueueAttributes", $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","AttributeNames":["All"]}""")).Json["Attributes"]!;
+        (
+            await _http.JsonAsync(
+                "GetQueueAttributes",
+                $$"""{"QueueUrl":"{{_http.AddressOf(queue)}}","AttributeNames":["All"]}"""
+            )
+        ).Json["Attributes"]!;
 }

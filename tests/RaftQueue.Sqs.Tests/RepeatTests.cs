@@ -10,12 +10,26 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
 
     [Theory]
     [InlineData("SendMessage", """{"QueueUrl":"one","MessageBody":"m"}""", "one")]
-    [InlineData("SendMessageBatch", """{"QueueUrl":"many","Entries":[{"Id":"a","MessageBody":"m"},{"Id":"b","MessageBody":""}]}""", "many")]
+    [InlineData(
+        "SendMessageBatch",
+        """{"QueueUrl":"many","Entries":[{"Id":"a","MessageBody":"m"},{"Id":"b","MessageBody":""}]}""",
+        "many"
+    )]
     public async Task ARetriedCallSendsOnce(string action, string body, string queue)
     {
         string call = Guid.NewGuid().ToString();
-        Reply first = await _http.JsonAsync(action, body, ("amz-sdk-invocation-id", call), ("amz-sdk-request", "attempt=1; max=3"));
-        Reply repeated = await _http.JsonAsync(action, body, ("amz-sdk-invocation-id", call), ("amz-sdk-request", "attempt=2; max=3"));
+        Reply first = await _http.JsonAsync(
+            action,
+            body,
+            ("amz-sdk-invocation-id", call),
+            ("amz-sdk-request", "attempt=1; max=3")
+        );
+        Reply repeated = await _http.JsonAsync(
+            action,
+            body,
+            ("amz-sdk-invocation-id", call),
+            ("amz-sdk-request", "attempt=2; max=3")
+        );
         Assert.Equal((200, first.Text), (repeated.Status, repeated.Text));
         Assert.NotNull(await _http.ReceiveAsync(queue));
         Assert.Null(await _http.ReceiveAsync(queue));
@@ -29,7 +43,8 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     public async Task ARetriedCallFromPhpSendsOnce()
     {
         (string Name, string Value) call = ("aws-sdk-invocation-id", "0cc175b9c0f1b6a831c399e269772661");
-        for (int i = 0; i < 2; i++) Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"php","MessageBody":"m"}""", call)).Status);
+        for (int i = 0; i < 2; i++)
+            Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"php","MessageBody":"m"}""", call)).Status);
         Assert.NotNull(await _http.ReceiveAsync("php"));
         Assert.Null(await _http.ReceiveAsync("php"));
     }
@@ -38,7 +53,16 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
     public async Task AnInvalidInvocationIdIsIgnored()
     {
         for (int i = 0; i < 2; i++)
-            Assert.Equal(200, (await _http.JsonAsync("SendMessage", """{"QueueUrl":"odd","MessageBody":"m"}""", ("amz-sdk-invocation-id", new string('x', 200)))).Status);
+            Assert.Equal(
+                200,
+                (
+                    await _http.JsonAsync(
+                        "SendMessage",
+                        """{"QueueUrl":"odd","MessageBody":"m"}""",
+                        ("amz-sdk-invocation-id", new string('x', 200))
+                    )
+                ).Status
+            );
         Assert.NotNull(await _http.ReceiveAsync("odd"));
         Assert.NotNull(await _http.ReceiveAsync("odd"));
     }

@@ -19,8 +19,19 @@ public sealed class TwoNodesTests
         for (int i = 0; i < 20; i++)
         {
             (HttpClient creator, HttpClient sender) = i % 2 == 0 ? (first, second) : (second, first);
-            Assert.Equal(200, (await creator.JsonAsync("CreateQueue", $$"""{"QueueName":"made-{{i}}.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true"} }""")).Status);
-            Reply sent = await sender.JsonAsync("SendMessage", $$"""{"QueueUrl":"made-{{i}}.fifo","MessageBody":"m","MessageGroupId":"g"}""");
+            Assert.Equal(
+                200,
+                (
+                    await creator.JsonAsync(
+                        "CreateQueue",
+                        $$"""{"QueueName":"made-{{i}}.fifo","Attributes":{"FifoQueue":"true","ContentBasedDeduplication":"true"} }"""
+                    )
+                ).Status
+            );
+            Reply sent = await sender.JsonAsync(
+                "SendMessage",
+                $$"""{"QueueUrl":"made-{{i}}.fifo","MessageBody":"m","MessageGroupId":"g"}"""
+            );
             Assert.True(sent.Status == 200, sent.Text);
         }
     }

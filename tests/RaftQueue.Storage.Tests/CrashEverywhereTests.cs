@@ -12,7 +12,12 @@ public sealed class CrashEverywhereTests
 {
     private const int StartOperations = 16; // slightly more disk operations than a startup performs
 
-    private static readonly WalOptions Options = new() { SegmentBytes = 64 * 1024, ReserveSegments = 1, Shards = 2 };
+    private static readonly WalOptions Options = new()
+    {
+        SegmentBytes = 64 * 1024,
+        ReserveSegments = 1,
+        Shards = 2,
+    };
 
     [Theory]
     [InlineData(CrashMode.ProcessDeath, CrashMode.ProcessDeath, true)]
@@ -52,7 +57,8 @@ public sealed class CrashEverywhereTests
                 ScriptedWalWorkload workload = RunUntilCrash((ulong)(at + (during * 1000)), at, syncBeforeReply: true);
                 bool crashed = workload.CrashDuringRecovery(first, during);
                 workload.CrashAndCheck(second, $"crash at {at}, recovery at {during}, {first} then {second}");
-                if (!crashed) break;
+                if (!crashed)
+                    break;
             }
         }
     }
@@ -75,7 +81,8 @@ public sealed class CrashEverywhereTests
                 failure = thrown;
             }
 
-            if (failure is null) continue;
+            if (failure is null)
+                continue;
             Assert.Equal(5, failure.Errno);
 
             // The process stops, but the page cache still contains data that never reached the medium.
@@ -130,7 +137,10 @@ public sealed class CrashEverywhereTests
                 fixture.Disk.Crash(CrashMode.ProcessDeath);
                 CrashDuringOpen(fixture, second);
                 wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
-                Assert.True(TestEntries.ReadAll(wal, 0).Count == 20, $"{TestEntries.ReadAll(wal, 0).Count} of 20 entries after operations {first} and {second}");
+                Assert.True(
+                    TestEntries.ReadAll(wal, 0).Count == 20,
+                    $"{TestEntries.ReadAll(wal, 0).Count} of 20 entries after operations {first} and {second}"
+                );
             }
         }
     }

@@ -123,7 +123,8 @@ public sealed class DiskFullTests
             index++;
             fixture.Clock.AdvanceMs(1);
             fixture.Run();
-            if (enough(index - 1)) return index;
+            if (enough(index - 1))
+                return index;
         }
 
         Assert.Fail("the disk never became full");

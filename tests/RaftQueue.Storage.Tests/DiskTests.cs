@@ -97,7 +97,8 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         byte[] read = new byte[4096];
         for (int at = 0; at < expected.Length; at += read.Length)
         {
-            if (file.TryReadNow(at, read)) Assert.True(read.AsSpan().SequenceEqual(expected.AsSpan(at, read.Length)));
+            if (file.TryReadNow(at, read))
+                Assert.True(read.AsSpan().SequenceEqual(expected.AsSpan(at, read.Length)));
         }
 
         Assert.False(file.TryReadNow(expected.Length - 100, read), "the read extends past the end of the file");
@@ -193,13 +194,12 @@ public abstract class DiskTests(IDisk disk) : IDisposable
             Assert.Equal(start * 100, wal.Recovered(new ShardId(0)).LastIndex.Value);
             wal.Append(new ShardId(0), entries.GetRange(start * 100, 100));
             wal.SaveHardState(new ShardId(0), new HardState(new Term(start + 1), new NodeId(1)));
-            while (wal.RunOnce() <= clock.MonotonicMicroseconds)
-            {
-            }
+            while (wal.RunOnce() <= clock.MonotonicMicroseconds) { }
 
             Assert.Equal(
                 entries.Take((start + 1) * 100).Select(entry => entry.Bytes.ToArray()),
-                TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray()));
+                TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray())
+            );
         }
 
         LockDirectory(_directory).Dispose();

@@ -40,7 +40,8 @@ public sealed class EntrySlotsTests
 
             Assert.Equal(terms.Count, slots.Count);
             Assert.Equal(first, slots.FirstIndex.Value);
-            for (int i = 0; i < terms.Count; i++) Assert.Equal(terms[i], slots.At(new LogIndex(first + i)).Term.Value);
+            for (int i = 0; i < terms.Count; i++)
+                Assert.Equal(terms[i], slots.At(new LogIndex(first + i)).Term.Value);
         }
     }
 
@@ -48,7 +49,8 @@ public sealed class EntrySlotsTests
     public void CapacityShrinksWhenEntriesAreReleased()
     {
         var slots = new EntrySlots();
-        for (int i = 0; i < 100_000; i++) slots.Add(new EntrySlot(new Term(1), 1, default, null));
+        for (int i = 0; i < 100_000; i++)
+            slots.Add(new EntrySlot(new Term(1), 1, default, null));
         Assert.InRange(slots.Capacity, 100_000, 200_000);
         slots.RemoveThrough(new LogIndex(99_900));
         Assert.InRange(slots.Capacity, 100, 400);

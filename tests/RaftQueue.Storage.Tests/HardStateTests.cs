@@ -45,10 +45,15 @@ public sealed class HardStateTests
                 fixture.Disk.MakeStale(path, 0, (int)fixture.Disk.LengthOf(path)!.Value);
                 fixture.Disk.CrashAtOperation = fixture.Disk.Operations + operation;
                 fixture.Wal.SaveHardState(Shard0, next);
-                if (operation <= 4) Assert.Throws<SimulatedCrashException>(fixture.Run);
-                else fixture.Run();
+                if (operation <= 4)
+                    Assert.Throws<SimulatedCrashException>(fixture.Run);
+                else
+                    fixture.Run();
                 bool wasReported = fixture.Listener.HardStates.Count > 1;
-                HardState? found = fixture.CrashAndOpen(seed % 2 == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath).Recovered(Shard0).HardState;
+                HardState? found = fixture
+                    .CrashAndOpen(seed % 2 == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath)
+                    .Recovered(Shard0)
+                    .HardState;
                 Assert.True(found == next || (found == Voted && !wasReported), $"seed {seed}, operation {operation}: {found}");
             }
         }

@@ -54,7 +54,8 @@ public sealed class LatchedFileTests
         bool fails = true;
         _disk.OnOperation = (operation, path) =>
         {
-            if (operation == DiskOperation.Allocate && fails) throw new DiskException(call, path, errno);
+            if (operation == DiskOperation.Allocate && fails)
+                throw new DiskException(call, path, errno);
         };
         using LatchedFile file = LatchedFile.Open(_disk, Path, create: true);
         Assert.Throws<DiskException>(() => file.Allocate(1 << 20));

@@ -41,7 +41,8 @@ public sealed class ModelTests
                 (4, Gen.Constant(Step.Run)),
                 (1, Gen.Constant(Step.Idle)),
                 (1, Gen.Constant(Step.Die)),
-                (1, Gen.Constant(Step.PowerOff)))
+                (1, Gen.Constant(Step.PowerOff))
+            )
             from shard in Gen.Choose(0, Shards - 1)
             from amount in Gen.Choose(1, 6)
             select (kind, shard, amount);
@@ -52,7 +53,14 @@ public sealed class ModelTests
     private sealed class Model
     {
         private readonly WalFixture _fixture = new(
-            new WalOptions { SegmentBytes = 64 * 1024, Shards = Shards, ReserveSegments = 1, CacheBytesPerShard = 3000 });
+            new WalOptions
+            {
+                SegmentBytes = 64 * 1024,
+                Shards = Shards,
+                ReserveSegments = 1,
+                CacheBytesPerShard = 3000,
+            }
+        );
 
         private readonly SortedDictionary<long, LogEntry>[] _entries = new SortedDictionary<long, LogEntry>[Shards];
         private readonly long[] _first = new long[Shards];
@@ -128,7 +136,8 @@ public sealed class ModelTests
 
         private void Release(int shard, long upTo)
         {
-            if (upTo < _first[shard]) return;
+            if (upTo < _first[shard])
+                return;
             _fixture.Run();
             _fixture.Wal.Release(new ShardId((ushort)shard), new LogIndex(upTo));
             Drop(shard, upTo);
@@ -160,10 +169,16 @@ public sealed class ModelTests
                 IStoredLog log = _fixture.Wal.Log(new ShardId((ushort)shard));
                 Assert.Equal(_last[shard], log.LastIndex.Value);
                 Assert.Equal(_first[shard], log.FirstIndex.Value);
-                if (_last[shard] > 0) Assert.Equal(_lastTerm[shard], log.TermAt(log.LastIndex)!.Value.Value);
+                if (_last[shard] > 0)
+                    Assert.Equal(_lastTerm[shard], log.TermAt(log.LastIndex)!.Value.Value);
                 List<LogEntry> found = TestEntries.ReadAll(_fixture.Wal, shard);
-                Assert.Equal(_entries[shard].Values.Select(entry => (entry.Index, entry.Term)), found.Select(entry => (entry.Index, entry.Term)));
-                Assert.True(_entries[shard].Values.Zip(found).All(pair => pair.First.Bytes.Span.SequenceEqual(pair.Second.Bytes.Span)));
+                Assert.Equal(
+                    _entries[shard].Values.Select(entry => (entry.Index, entry.Term)),
+                    found.Select(entry => (entry.Index, entry.Term))
+                );
+                Assert.True(
+                    _entries[shard].Values.Zip(found).All(pair => pair.First.Bytes.Span.SequenceEqual(pair.Second.Bytes.Span))
+                );
                 Assert.Null(_fixture.Wal.Recovered(new ShardId((ushort)shard)).CorruptionReport);
             }
         }

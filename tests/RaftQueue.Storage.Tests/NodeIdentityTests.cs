@@ -58,8 +58,14 @@ public sealed class NodeIdentityTests
                 disk.CrashAtOperation = null;
                 NodeIdentity after = Open(disk, 9);
                 Assert.True(after.BootCounter > seen, $"crash at {at}, {mode}");
-                if (seen > 0) Assert.Equal(incarnation, after.Incarnation);
-                using var wal = WriteAheadLog.Open(disk, new FakeClock(), "/node", new WalOptions { SegmentBytes = 65536, Shards = 2 });
+                if (seen > 0)
+                    Assert.Equal(incarnation, after.Incarnation);
+                using var wal = WriteAheadLog.Open(
+                    disk,
+                    new FakeClock(),
+                    "/node",
+                    new WalOptions { SegmentBytes = 65536, Shards = 2 }
+                );
                 Assert.NotNull(wal.Recovered(new ShardId(1)).HardState);
             }
         }
@@ -73,7 +79,15 @@ public sealed class NodeIdentityTests
         Assert.Contains("ClusterId", MismatchMessage(disk, Configured with { ClusterId = "other" }), StringComparison.Ordinal);
         Assert.Contains("NodeId", MismatchMessage(disk, Configured with { NodeId = new NodeId(1) }), StringComparison.Ordinal);
         Assert.Contains("Shards", MismatchMessage(disk, Configured with { Shards = 1 }), StringComparison.Ordinal);
-        NodeIdentity changed = NodeIdentityFile.Open(disk, "/node", Configured with { Durability = "quorum-memory" }, new SplitMix64(1));
+        NodeIdentity changed = NodeIdentityFile.Open(
+            disk,
+            "/node",
+            Configured with
+            {
+                Durability = "quorum-memory",
+            },
+            new SplitMix64(1)
+        );
         Assert.Equal("quorum-memory", changed.Durability);
     }
 
@@ -139,7 +153,8 @@ public sealed class NodeIdentityTests
         {
             using IDiskFile file = disk.Open($"/node/{name}", create: false);
             string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
-            text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)].Replace("directory-7", "directory-9", StringComparison.Ordinal);
+            text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
+                .Replace("directory-7", "directory-9", StringComparison.Ordinal);
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 
@@ -184,8 +199,11 @@ public sealed class NodeIdentityTests
         Assert.Null(wal.Recovered(new ShardId(0)).HardState);
     }
 
-    private static NodeIdentity Open(FakeDisk disk, ulong seed) => NodeIdentityFile.Open(disk, "/node", Configured, new SplitMix64(seed));
+    private static NodeIdentity Open(FakeDisk disk, ulong seed) =>
+        NodeIdentityFile.Open(disk, "/node", Configured, new SplitMix64(seed));
 
     private static string MismatchMessage(FakeDisk disk, NodeIdentity configured) =>
-        Assert.Throws<NodeIdentityMismatchException>(() => NodeIdentityFile.Open(disk, "/node", configured, new SplitMix64(1))).Message;
+        Assert
+            .Throws<NodeIdentityMismatchException>(() => NodeIdentityFile.Open(disk, "/node", configured, new SplitMix64(1)))
+            .Message;
 }

@@ -16,9 +16,21 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
     private readonly HashSet<(int Shard, long Index, long Term)> _everAppended = [];
 
     // The expected log after each call, in call order. Recovery must never return a version older than the last reported one.
-    private readonly List<Dictionary<long, long>>[] _versions = [[[]], [[]]];
+    private readonly List<Dictionary<long, long>>[] _versions =
+    [
+        [
+            [],
+        ],
+        [
+            [],
+        ],
+    ];
     private readonly int[] _reportedVersion = new int[Shards];
-    private readonly List<HardState>[] _hardStates = [[default], [default]];
+    private readonly List<HardState>[] _hardStates =
+    [
+        [default],
+        [default],
+    ];
     private readonly int[] _reportedHardState = new int[Shards];
     private readonly long[] _released = new long[Shards];
     private WriteAheadLog? _wal;
@@ -107,7 +119,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
 
     public void Persisted(ShardId shard, LogIndex index, Term term)
     {
-        if (!options.SyncBeforeReply) return;
+        if (!options.SyncBeforeReply)
+            return;
         NoteReported(shard.Value, index.Value, term.Value);
     }
 
@@ -159,15 +172,20 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
         foreach (LogEntry entry in entries)
         {
             Assert.Contains((shard, entry.Index.Value, entry.Term.Value), _everAppended);
-            Assert.Equal(TestEntries.Make(shard, entry.Term.Value, entry.Index.Value, SizeOf(entry)).Bytes.ToArray(), entry.Bytes.ToArray());
+            Assert.Equal(
+                TestEntries.Make(shard, entry.Term.Value, entry.Index.Value, SizeOf(entry)).Bytes.ToArray(),
+                entry.Bytes.ToArray()
+            );
         }
 
         var found = entries.ToDictionary(entry => entry.Index.Value, entry => entry.Term.Value);
         int version = FindVersion(shard, found, recovered);
         Assert.True(
             version >= 0,
-            $"{situation}: shard {shard}: {recovered.FirstIndex} to {recovered.LastIndex} in term {recovered.LastTerm} matches neither "
-            + $"the reported log nor a later one; the reported log was {Describe(_versions[shard][_reportedVersion[shard]])}");
+            $"{situation}: shard {shard}: {recovered.FirstIndex} to {recovered.LastIndex} in term "
+                + $"{recovered.LastTerm} matches neither "
+                + $"the reported log nor a later one; the reported log was {Describe(_versions[shard][_reportedVersion[shard]])}"
+        );
 
         // The recovered version is now durable, and the later versions are lost permanently.
         _versions[shard].RemoveRange(version + 1, _versions[shard].Count - version - 1);
@@ -188,7 +206,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
             bool sameEnd = recovered.LastIndex.Value == end && (end == 0 || version[end] == recovered.LastTerm.Value);
             bool holdsNeeded = version.Keys.All(index => index <= _released[shard] || index == 50 || found.ContainsKey(index));
             bool sameTerms = found.All(pair => version.TryGetValue(pair.Key, out long term) && term == pair.Value);
-            if (sameEnd && holdsNeeded && sameTerms) return number;
+            if (sameEnd && holdsNeeded && sameTerms)
+                return number;
         }
 
         return -1;
@@ -258,13 +277,15 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
             again |= _wal.Preparation.RunOnce() <= _clock.MonotonicMicroseconds;
         }
 
-        if (options.SyncBeforeReply) return;
+        if (options.SyncBeforeReply)
+            return;
         for (int shard = 0; shard < Shards; shard++)
         {
             var id = new ShardId((ushort)shard);
             LogIndex durable = _wal!.DurableIndex(id);
             bool reached = durable == _wal.Log(id).LastIndex && durable > LogIndex.Zero;
-            if (reached) NoteReported(shard, durable.Value, _wal.Log(id).TermAt(durable)!.Value.Value);
+            if (reached)
+                NoteReported(shard, durable.Value, _wal.Log(id).TermAt(durable)!.Value.Value);
         }
     }
 }

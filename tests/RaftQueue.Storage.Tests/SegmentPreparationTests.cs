@@ -9,7 +9,12 @@ public sealed class SegmentPreparationTests
     private const string WalDirectory = WalFixture.Directory + "/wal";
 
     private static readonly ShardId Shard0 = new(0);
-    private static readonly WalOptions Options = new() { SegmentBytes = 64 * 1024, ReserveSegments = 2, StartSegments = 0 };
+    private static readonly WalOptions Options = new()
+    {
+        SegmentBytes = 64 * 1024,
+        ReserveSegments = 2,
+        StartSegments = 0,
+    };
 
     [Fact]
     public void AppendsDoNotWaitForSegmentPreparation()
@@ -65,14 +70,15 @@ public sealed class SegmentPreparationTests
             WriteAheadLog wal = fixture.Open();
             fixture.RunToMark();
             long index = Append(fixture, 1, until: () => !Spares(fixture).Any());
-            for (int slice = 0; slice < slices; slice++) wal.Preparation.RunOnce();
+            for (int slice = 0; slice < slices; slice++)
+                wal.Preparation.RunOnce();
             string half = Assert.Single(Spares(fixture));
             wal = fixture.CrashAndOpen(mode);
             Assert.Equal((index - 1, null), (wal.Recovered(Shard0).LastIndex.Value, wal.Recovered(Shard0).CorruptionReport));
             Assert.True(slices == 4 || !fixture.Disk.FileExists(half), "the partially prepared segment is deleted");
-            Assert.All(
-                fixture.Disk.ListFiles(WalDirectory),
-                name => Assert.Equal(Options.SegmentBytes, fixture.Disk.LengthOf($"{WalDirectory}/{name}")));
+            Assert.All(fixture.Disk.ListFiles(WalDirectory), name =>
+                Assert.Equal(Options.SegmentBytes, fixture.Disk.LengthOf($"{WalDirectory}/{name}"))
+            );
             Append(fixture, index, until: () => fixture.Listener.Entries.Count > 50);
         }
     }
@@ -96,9 +102,7 @@ public sealed class SegmentPreparationTests
 
         fixture.Disk.CapacityBytes = null;
         fixture.Clock.AdvanceMs(1_500);
-        while (wal.Preparation.RunOnce() <= fixture.Clock.MonotonicMicroseconds)
-        {
-        }
+        while (wal.Preparation.RunOnce() <= fixture.Clock.MonotonicMicroseconds) { }
 
         Assert.Equal((false, 2), (wal.IsFull, woken));
         fixture.RunLog();
@@ -135,8 +139,11 @@ public sealed class SegmentPreparationTests
         Assert.Throws<InvariantViolationException>(() => wal.Preparation.RunOnce());
     }
 
-    private static IEnumerable<string> Spares(WalFixture fixture) => fixture.Disk.ListFiles(WalDirectory)
-        .Where(name => name.EndsWith(".spare", StringComparison.Ordinal)).Select(name => $"{WalDirectory}/{name}");
+    private static IEnumerable<string> Spares(WalFixture fixture) =>
+        fixture
+            .Disk.ListFiles(WalDirectory)
+            .Where(name => name.EndsWith(".spare", StringComparison.Ordinal))
+            .Select(name => $"{WalDirectory}/{name}");
 
     /// <summary>Appends entries until the condition holds, running only the log loop.</summary>
     private static long Append(WalFixture fixture, long index, Func<bool> until)
@@ -146,7 +153,8 @@ public sealed class SegmentPreparationTests
             fixture.Wal.Append(Shard0, TestEntries.Range(0, 1, index, index, 2000));
             index++;
             fixture.RunLog();
-            if (until()) return index;
+            if (until())
+                return index;
         }
 
         Assert.Fail("the condition was never met");

@@ -32,11 +32,13 @@ public sealed class StorageCheckTests
         Assert.Contains(report.Problems, text => text.Contains("identity", StringComparison.Ordinal));
         Assert.Contains(report.Problems, text => text.Contains("hardstate-b' offset 0", StringComparison.Ordinal));
         int batch = entry / WalFormat.BlockBytes * WalFormat.BlockBytes;
-        Assert.Contains(
-            report.Problems,
-            text => text.Contains($"'{fixture.SegmentPath(1)}' offset {batch} to", StringComparison.Ordinal)
-                && text.Contains("shard 0, entries 4 to 6", StringComparison.Ordinal));
-        Assert.Contains(report.Problems, text => text == "shard 0: intact entries end at 3 of term 1, but the log ended at 9 of term 1");
+        Assert.Contains(report.Problems, text =>
+            text.Contains($"'{fixture.SegmentPath(1)}' offset {batch} to", StringComparison.Ordinal)
+            && text.Contains("shard 0, entries 4 to 6", StringComparison.Ordinal)
+        );
+        Assert.Contains(report.Problems, text =>
+            text == "shard 0: intact entries end at 3 of term 1, but the log ended at 9 of term 1"
+        );
     }
 
     [Fact]
@@ -50,7 +52,13 @@ public sealed class StorageCheckTests
     private static WalFixture Node()
     {
         var fixture = new WalFixture();
-        var configured = new NodeIdentity { ClusterId = "main", NodeId = new NodeId(1), Shards = 1, Durability = "quorum-fsync" };
+        var configured = new NodeIdentity
+        {
+            ClusterId = "main",
+            NodeId = new NodeId(1),
+            Shards = 1,
+            Durability = "quorum-fsync",
+        };
         NodeIdentityFile.Open(fixture.Disk, WalFixture.Directory, configured, new SplitMix64(1));
         fixture.Open();
         for (long first = 1; first <= 7; first += 3)

@@ -28,7 +28,8 @@ internal static class TestEntries
             new Term(term),
             new LogIndex(index),
             1_700_000_000_000 + index,
-            frame.Size).Seal(bytes);
+            frame.Size
+        ).Seal(bytes);
         Assert.True(LogEntry.TryParse(bytes, out LogEntry? entry));
         return entry;
     }

@@ -63,7 +63,8 @@ public sealed class WalCorruptionTests
         {
             WalFixture fixture = ThreeBatches();
             fixture.Disk.Crash(CrashMode.ProcessDeath);
-            using (IDiskFile file = fixture.Disk.Open(fixture.SegmentPath(1), create: false)) file.SetLength(length);
+            using (IDiskFile file = fixture.Disk.Open(fixture.SegmentPath(1), create: false))
+                file.SetLength(length);
             var problems = StorageCheck.Check(fixture.Disk, WalFixture.Directory, _ => { }).Problems;
             Assert.Contains(problems, text => text.Contains($"has {length} bytes", StringComparison.Ordinal));
             Assert.Throws<StorageCorruptedException>(fixture.Open);
@@ -83,7 +84,8 @@ public sealed class WalCorruptionTests
 
         fixture.RunToMark();
         fixture.Disk.Crash(CrashMode.PowerLoss);
-        using (IDiskFile file = fixture.Disk.Open(fixture.SegmentPath(1), create: false)) file.SetLength(8 * WalFormat.BlockBytes);
+        using (IDiskFile file = fixture.Disk.Open(fixture.SegmentPath(1), create: false))
+            file.SetLength(8 * WalFormat.BlockBytes);
         Assert.NotNull(fixture.Open().Recovered(Shard0).VoteFloor);
     }
 
@@ -225,7 +227,8 @@ public sealed class WalCorruptionTests
         wal.Append(Shard0, TestEntries.Range(0, 1, 7, 9));
         wal.Append(Shard1, TestEntries.Range(1, 1, 3, 4));
         fixture.Run();
-        if (mark) fixture.RunToMark();
+        if (mark)
+            fixture.RunToMark();
         return fixture;
     }
 

@@ -55,9 +55,7 @@ internal sealed class WalFixture
     /// <summary>Runs only the log's loop.</summary>
     public void RunLog()
     {
-        while (Wal.RunOnce() <= Clock.MonotonicMicroseconds)
-        {
-        }
+        while (Wal.RunOnce() <= Clock.MonotonicMicroseconds) { }
     }
 
     /// <summary>Runs the loops and advances the clock far enough for the log to write its idle sync mark.</summary>

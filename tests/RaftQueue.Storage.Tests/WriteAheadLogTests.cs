@@ -54,8 +54,14 @@ public sealed class WriteAheadLogTests
         wal.SaveHardState(Shard1, new HardState(new Term(3), new NodeId(2)));
         fixture.Run();
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
-        Assert.Equal(first.Select(entry => entry.Bytes.ToArray()), TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray()));
-        Assert.Equal(second.Select(entry => entry.Bytes.ToArray()), TestEntries.ReadAll(wal, 1).Select(entry => entry.Bytes.ToArray()));
+        Assert.Equal(
+            first.Select(entry => entry.Bytes.ToArray()),
+            TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray())
+        );
+        Assert.Equal(
+            second.Select(entry => entry.Bytes.ToArray()),
+            TestEntries.ReadAll(wal, 1).Select(entry => entry.Bytes.ToArray())
+        );
         RecoveredShard recovered = wal.Recovered(Shard1);
         Assert.Equal(new HardState(new Term(3), new NodeId(2)), recovered.HardState);
         Assert.Equal(new LogIndex(7), recovered.LastIndex);
@@ -91,7 +97,8 @@ public sealed class WriteAheadLogTests
         var entries = new List<LogEntry>();
         fixture.Disk.HasNothingInMemory = true;
         long reads = fixture.Disk.CountOf(DiskOperation.Read);
-        for (int i = 0; i < 100; i++) Assert.Equal(0, log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries));
+        for (int i = 0; i < 100; i++)
+            Assert.Equal(0, log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries));
         Assert.Equal(reads, fixture.Disk.CountOf(DiskOperation.Read));
 
         // The read is eventually performed in blocking mode, because a disk error would otherwise never surface.
@@ -100,7 +107,8 @@ public sealed class WriteAheadLogTests
 
         fixture.Disk.HasNothingInMemory = false;
         int count = log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries);
-        if (count == 0) count = log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries);
+        if (count == 0)
+            count = log.ReadNow(new LogIndex(1), new LogIndex(20), long.MaxValue, entries);
         Assert.Equal(20, count);
         Assert.Equal(TestEntries.Range(0, 1, 1, 20).Select(entry => entry.Index), entries.Select(entry => entry.Index));
     }
@@ -114,7 +122,8 @@ public sealed class WriteAheadLogTests
         {
             wal.Append(Shard0, TestEntries.Range(0, 1, index, index, 2000));
             fixture.Run();
-            if (index > 20) wal.Release(Shard0, new LogIndex(index - 20));
+            if (index > 20)
+                wal.Release(Shard0, new LogIndex(index - 20));
         }
 
         fixture.RunToMark();
@@ -131,7 +140,14 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void SegmentsReleasedTogetherAreRecycledWithoutReallocation()
     {
-        var fixture = new WalFixture(new WalOptions { SegmentBytes = 64 * 1024, ReserveSegments = 2, KeepSegments = 8 });
+        var fixture = new WalFixture(
+            new WalOptions
+            {
+                SegmentBytes = 64 * 1024,
+                ReserveSegments = 2,
+                KeepSegments = 8,
+            }
+        );
         WriteAheadLog wal = fixture.Open();
         long index = 0;
         var operations = new List<DiskOperation>();
@@ -147,7 +163,8 @@ public sealed class WriteAheadLogTests
             Assert.InRange(wal.SegmentsPinnedBy(Shard0), 4, 6);
             wal.Release(Shard0, new LogIndex(index - 5));
             fixture.RunToMark();
-            if (round == 2) fixture.Disk.OnOperation = (operation, _) => operations.Add(operation);
+            if (round == 2)
+                fixture.Disk.OnOperation = (operation, _) => operations.Add(operation);
         }
 
         Assert.DoesNotContain(DiskOperation.Delete, operations);
@@ -192,7 +209,10 @@ public sealed class WriteAheadLogTests
         wal.Append(Shard0, entries);
         fixture.Run();
         Assert.InRange(((ShardLog)wal.Log(Shard0)).CachedBytes, 5_000, 10_000);
-        Assert.Equal(entries.Select(entry => entry.Bytes.ToArray()), TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray()));
+        Assert.Equal(
+            entries.Select(entry => entry.Bytes.ToArray()),
+            TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray())
+        );
         var some = new List<LogEntry>();
         Assert.Equal(2, wal.Log(Shard0).Read(new LogIndex(5), new LogIndex(90), 2500, some));
         Assert.Equal(1, wal.Log(Shard0).Read(new LogIndex(5), new LogIndex(90), 1, some));
@@ -256,7 +276,8 @@ public sealed class WriteAheadLogTests
         long during = 0;
         fixture.Disk.OnOperation = (kind, _) =>
         {
-            if (kind == DiskOperation.DataSync) during = wal.OldestUnsyncedMicroseconds;
+            if (kind == DiskOperation.DataSync)
+                during = wal.OldestUnsyncedMicroseconds;
         };
         fixture.Run();
         Assert.Equal(first, during);

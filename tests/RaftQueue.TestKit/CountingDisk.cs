@@ -47,8 +47,8 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
 
     public long FreeBytes(string path) => disk.FreeBytes(path);
 
-    private bool Fails(long offset, int length) => FailReads
-        || (UnreadableSlot * SlotBytes is { } bad && offset < bad + SlotBytes && offset + length > bad);
+    private bool Fails(long offset, int length) =>
+        FailReads || (UnreadableSlot * SlotBytes is { } bad && offset < bad + SlotBytes && offset + length > bad);
 
     private sealed class CountingFile(CountingDisk owner, IDiskFile file) : IDiskFile
     {
@@ -57,7 +57,8 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
         public int ReadAt(long offset, Span<byte> buffer)
         {
             owner.BeforeRead?.Invoke();
-            if (owner.Fails(offset, buffer.Length)) throw new DiskException("pread", "checkpoint", 5);
+            if (owner.Fails(offset, buffer.Length))
+                throw new DiskException("pread", "checkpoint", 5);
             owner.ReadBytes += buffer.Length;
             owner.Calls.Add((null, offset, buffer.Length));
             return file.ReadAt(offset, buffer);
@@ -65,7 +66,8 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
 
         public bool TryReadNow(long offset, Span<byte> buffer)
         {
-            if (!owner.IsCached || !file.TryReadNow(offset, buffer)) return false;
+            if (!owner.IsCached || !file.TryReadNow(offset, buffer))
+                return false;
             owner.ReadNow.Add(offset);
             return true;
         }

@@ -20,7 +20,8 @@ internal sealed class FakeDirectory
     public void Rename(string from, string to) => Do(new Change(from, to, Names[from]));
 
     /// <summary>Returns whether the medium has a directory entry with this name for this file.</summary>
-    public bool IsDurable(string name, FakeInode inode) => _durable.TryGetValue(name, out FakeInode? held) && ReferenceEquals(held, inode);
+    public bool IsDurable(string name, FakeInode inode) =>
+        _durable.TryGetValue(name, out FakeInode? held) && ReferenceEquals(held, inode);
 
     public void Sync()
     {
@@ -39,7 +40,8 @@ internal sealed class FakeDirectory
         for (int index = 0; index < _pending.Count; index++)
         {
             bool kept = journal ? index < prefix : random.NextBelow(2) == 0;
-            if (kept) Apply(_durable, _pending[index]);
+            if (kept)
+                Apply(_durable, _pending[index]);
         }
 
         _pending.Clear();
@@ -58,13 +60,19 @@ internal sealed class FakeDirectory
     private static void Apply(SortedDictionary<string, FakeInode> names, Change change)
     {
         // A removal has no effect if the creation of the name was lost or if the name now belongs to another file.
-        bool sameFile = change.Removed is not null && names.TryGetValue(change.Removed, out FakeInode? held)
+        bool sameFile =
+            change.Removed is not null
+            && names.TryGetValue(change.Removed, out FakeInode? held)
             && (change.Inode is null || ReferenceEquals(held, change.Inode));
-        if (sameFile) names.Remove(change.Removed!);
-        if (change.Added is null) return;
+        if (sameFile)
+            names.Remove(change.Removed!);
+        if (change.Added is null)
+            return;
 
         // A file has only one name, even if an earlier rename was lost.
-        foreach (string other in names.Where(pair => ReferenceEquals(pair.Value, change.Inode)).Select(pair => pair.Key).ToArray())
+        foreach (
+            string other in names.Where(pair => ReferenceEquals(pair.Value, change.Inode)).Select(pair => pair.Key).ToArray()
+        )
         {
             names.Remove(other);
         }

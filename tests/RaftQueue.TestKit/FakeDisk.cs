@@ -97,7 +97,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             _crashed = false;
             CrashAtOperation = null;
             _errors.Clear();
-            if (mode == CrashMode.ProcessDeath) return;
+            if (mode == CrashMode.ProcessDeath)
+                return;
             random ??= _random;
             foreach (FakeDirectory directory in _directories.Values)
             {
@@ -108,7 +109,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             var seen = new HashSet<FakeInode>();
             foreach (FakeInode inode in _directories.Values.SelectMany(directory => directory.Names.Values))
             {
-                if (seen.Add(inode)) inode.LosePower(random);
+                if (seen.Add(inode))
+                    inode.LosePower(random);
             }
         }
     }
@@ -163,9 +165,11 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         {
             return
             [
-                .. _directories.SelectMany(directory => directory.Value.Names
-                    .Where(file => file.Value.IsCorrupted)
-                    .Select(file => Path.Combine(directory.Key, file.Key))),
+                .. _directories.SelectMany(directory =>
+                    directory
+                        .Value.Names.Where(file => file.Value.IsCorrupted)
+                        .Select(file => Path.Combine(directory.Key, file.Key))
+                ),
             ];
         }
     }
@@ -177,7 +181,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            return TryFind(path, out FakeInode? inode) && inode.IsDurable(offset, length)
+            return TryFind(path, out FakeInode? inode)
+                && inode.IsDurable(offset, length)
                 && DirectoryOf(path).IsDurable(Path.GetFileName(path), inode);
         }
     }
@@ -262,7 +267,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         {
             if (!TryFind(path, out FakeInode? inode))
             {
-                if (!create) throw new DiskException("open", path, NoEntry);
+                if (!create)
+                    throw new DiskException("open", path, NoEntry);
                 Begin(DiskOperation.Create, path);
                 inode = new FakeInode();
                 _inodes.Add(inode);
@@ -293,7 +299,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            if (_directories.ContainsKey(Key(path))) return;
+            if (_directories.ContainsKey(Key(path)))
+                return;
             Begin(DiskOperation.CreateDirectory, path);
 
             // A new directory is durable immediately, because the contract requires each parent to be synced.
@@ -320,7 +327,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     {
         lock (_gate)
         {
-            if (!TryFind(path, out _)) return;
+            if (!TryFind(path, out _))
+                return;
             Begin(DiskOperation.Delete, path);
             DirectoryOf(path).Unbind(Path.GetFileName(path));
         }
@@ -331,7 +339,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         lock (_gate)
         {
             Begin(DiskOperation.SyncDirectory, path);
-            if (_directories.TryGetValue(Key(path), out FakeDirectory? held)) held.Sync();
+            if (_directories.TryGetValue(Key(path), out FakeDirectory? held))
+                held.Sync();
         }
     }
 
@@ -351,7 +360,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         lock (_gate)
         {
             _generation++;
-            foreach (FakeInode inode in _inodes) inode.Release();
+            foreach (FakeInode inode in _inodes)
+                inode.Release();
             _inodes.Clear();
             _directories.Clear();
         }
@@ -359,7 +369,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
     private static string Key(string directory) => Path.TrimEndingDirectorySeparator(directory);
 
-    private long SumOfFiles() => _directories.Values.SelectMany(directory => directory.Names.Values).Sum(inode => inode.AllocatedBytes);
+    private long SumOfFiles() =>
+        _directories.Values.SelectMany(directory => directory.Names.Values).Sum(inode => inode.AllocatedBytes);
 
     private FakeDirectory DirectoryOf(string path) =>
         _directories.TryGetValue(Key(Path.GetDirectoryName(path) ?? ""), out FakeDirectory? held)
@@ -379,7 +390,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     /// <summary>Counts an operation and throws any fault injected for it. The caller must hold the lock.</summary>
     private void Begin(DiskOperation kind, string path, FakeInode? syncing = null)
     {
-        if (_crashed) throw new SimulatedCrashException($"the process died before this {kind} of {path}");
+        if (_crashed)
+            throw new SimulatedCrashException($"the process died before this {kind} of {path}");
         OnOperation?.Invoke(kind, path);
         Operations++;
         Digest = SplitMix64.Mix(Digest ^ ((ulong)kind << 56) ^ HashOf(path));
@@ -395,10 +407,13 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
     private void ThrowPlanned(DiskOperation kind, long number, string path, FakeInode? syncing)
     {
-        if (Broken == BrokenParts.All || (Broken == BrokenParts.Writes && kind != DiskOperation.Read)) Fail(kind, path, InputOutputError, syncing);
-        if (_errors.Count == 0) return;
+        if (Broken == BrokenParts.All || (Broken == BrokenParts.Writes && kind != DiskOperation.Read))
+            Fail(kind, path, InputOutputError, syncing);
+        if (_errors.Count == 0)
+            return;
         int planned = _errors.FindIndex(error => error.Kind == kind && error.Number == number);
-        if (planned < 0) return;
+        if (planned < 0)
+            return;
         int errno = _errors[planned].Errno;
         _errors.RemoveAt(planned);
         Fail(kind, path, errno, syncing);
@@ -408,8 +423,10 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private void Fail(DiskOperation kind, string path, int errno, FakeInode? syncing)
     {
         Errors++;
-        if (kind == DiskOperation.Read) ReadErrors++;
-        if (kind is DiskOperation.DataSync or DiskOperation.SyncDirectory) SyncErrors++;
+        if (kind == DiskOperation.Read)
+            ReadErrors++;
+        if (kind is DiskOperation.DataSync or DiskOperation.SyncDirectory)
+            SyncErrors++;
         syncing?.FailSync();
         throw new DiskException(kind.ToString(), path, errno);
     }
@@ -417,7 +434,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private static ulong HashOf(string path)
     {
         ulong hash = 14695981039346656037;
-        foreach (char character in path) hash = (hash ^ character) * 1099511628211;
+        foreach (char character in path)
+            hash = (hash ^ character) * 1099511628211;
         return hash;
     }
 
@@ -441,7 +459,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             lock (disk._gate)
             {
                 CheckAlive();
-                if (!disk.IsBeingInspected) disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
+                if (!disk.IsBeingInspected)
+                    disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
                 return inode.Read(offset, buffer);
             }
         }
@@ -549,13 +568,16 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
         private void CheckSpace(long length)
         {
-            if (disk.CapacityBytes is not { } capacity || length <= inode.AllocatedBytes) return;
-            if (disk.SumOfFiles() + length - inode.AllocatedBytes > capacity) throw new DiskException("write", path, NoSpace);
+            if (disk.CapacityBytes is not { } capacity || length <= inode.AllocatedBytes)
+                return;
+            if (disk.SumOfFiles() + length - inode.AllocatedBytes > capacity)
+                throw new DiskException("write", path, NoSpace);
         }
 
         private void CheckAlive()
         {
-            if (generation != disk._generation) throw new SimulatedCrashException($"{path} was opened by a process that died");
+            if (generation != disk._generation)
+                throw new SimulatedCrashException($"{path} was opened by a process that died");
         }
     }
 }

@@ -21,7 +21,8 @@ internal sealed class FakeInode
     public long DurableLength { get; private set; }
 
     /// <summary>Gets whether the file contains corrupted bytes that have not been overwritten since.</summary>
-    public bool IsCorrupted => _wasCorrupted && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsCorrupted);
+    public bool IsCorrupted =>
+        _wasCorrupted && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsCorrupted);
 
     /// <summary>Gets the number of allocated bytes, which count toward the disk's capacity.</summary>
     public long AllocatedBytes { get; private set; }
@@ -29,7 +30,7 @@ internal sealed class FakeInode
     public int Read(long offset, Span<byte> buffer)
     {
         int count = (int)Math.Max(0, Math.Min(buffer.Length, Length - offset));
-        for (int done = 0; done < count;)
+        for (int done = 0; done < count; )
         {
             long page = (offset + done) / PageBytes;
             int within = (int)((offset + done) % PageBytes);
@@ -44,7 +45,7 @@ internal sealed class FakeInode
 
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
-        for (int done = 0; done < data.Length;)
+        for (int done = 0; done < data.Length; )
         {
             long page = (offset + done) / PageBytes;
             int within = (int)((offset + done) % PageBytes);
@@ -62,7 +63,8 @@ internal sealed class FakeInode
         for (long page = length / PageBytes; length < Length && page * PageBytes < Length; page++)
         {
             int within = (int)Math.Max(0, length - (page * PageBytes));
-            if (_pages.TryGetValue(page, out FakePage? held)) WritePage(held, within, PageArrays.Zeros.AsSpan(within));
+            if (_pages.TryGetValue(page, out FakePage? held))
+                WritePage(held, within, PageArrays.Zeros.AsSpan(within));
         }
 
         Length = length;
@@ -109,7 +111,8 @@ internal sealed class FakeInode
 
         _dirty.Clear();
 
-        if (Length != DurableLength && random.NextBelow(2) == 0) Length = DurableLength;
+        if (Length != DurableLength && random.NextBelow(2) == 0)
+            Length = DurableLength;
         DurableLength = Length;
         AllocatedBytes = Length;
     }
@@ -125,7 +128,7 @@ internal sealed class FakeInode
     public void Corrupt(long offset, ReadOnlySpan<byte> data)
     {
         _wasCorrupted = true;
-        for (int done = 0; done < data.Length;)
+        for (int done = 0; done < data.Length; )
         {
             int within = (int)((offset + done) % PageBytes);
             int part = Math.Min(PageBytes - within, data.Length - done);
@@ -138,7 +141,7 @@ internal sealed class FakeInode
     public void MakeStale(long offset, int length)
     {
         _wasCorrupted = true;
-        for (int done = 0; done < length;)
+        for (int done = 0; done < length; )
         {
             int within = (int)((offset + done) % PageBytes);
             int part = Math.Min(PageBytes - within, length - done);
@@ -150,12 +153,14 @@ internal sealed class FakeInode
     /// <summary>Returns whether the medium holds these bytes as readers see them. Corruption is ignored.</summary>
     public bool IsDurable(long offset, int length)
     {
-        if (offset + length > DurableLength) return false;
-        for (int done = 0; done < length;)
+        if (offset + length > DurableLength)
+            return false;
+        for (int done = 0; done < length; )
         {
             int within = (int)((offset + done) % PageBytes);
             int part = Math.Min(PageBytes - within, length - done);
-            if (_pages.TryGetValue((offset + done) / PageBytes, out FakePage? held) && !held.IsDurable(within, part)) return false;
+            if (_pages.TryGetValue((offset + done) / PageBytes, out FakePage? held) && !held.IsDurable(within, part))
+                return false;
             done += part;
         }
 
@@ -163,7 +168,8 @@ internal sealed class FakeInode
     }
 
     /// <summary>Returns the numbers of the pages that are not fully durable, in no particular order.</summary>
-    public IEnumerable<long> UnsyncedPages() => _pages.Where(pair => !pair.Value.IsDurable(0, PageBytes)).Select(pair => pair.Key);
+    public IEnumerable<long> UnsyncedPages() =>
+        _pages.Where(pair => !pair.Value.IsDurable(0, PageBytes)).Select(pair => pair.Key);
 
     /// <summary>Returns up to <paramref name="length"/> durable bytes from the start of the file.</summary>
     public byte[] ReadMedium(int length)
@@ -171,7 +177,8 @@ internal sealed class FakeInode
         byte[] content = new byte[(int)Math.Min(length, DurableLength)];
         for (int done = 0; done < content.Length; done += PageBytes)
         {
-            if (!_pages.TryGetValue(done / PageBytes, out FakePage? held)) continue;
+            if (!_pages.TryGetValue(done / PageBytes, out FakePage? held))
+                continue;
             held.Medium.AsSpan(0, Math.Min(PageBytes, content.Length - done)).CopyTo(content.AsSpan(done));
         }
 
@@ -183,10 +190,12 @@ internal sealed class FakeInode
     {
         for (long page = (Length - 1) / PageBytes; page >= 0; page--)
         {
-            if (!_pages.TryGetValue(page, out FakePage? held)) continue;
+            if (!_pages.TryGetValue(page, out FakePage? held))
+                continue;
             int readable = (int)Math.Min(PageBytes, Length - (page * PageBytes));
             int last = held.Current.AsSpan(0, readable).LastIndexOfAnyExcept((byte)0);
-            if (last >= 0) return (page * PageBytes) + last + 1;
+            if (last >= 0)
+                return (page * PageBytes) + last + 1;
         }
 
         return 0;
@@ -195,15 +204,18 @@ internal sealed class FakeInode
     /// <summary>Returns the file's pages to the pool. The file must not be used afterwards.</summary>
     public void Release()
     {
-        foreach (FakePage page in _pages.Values) page.Release();
+        foreach (FakePage page in _pages.Values)
+            page.Release();
         _pages.Clear();
         _dirty.Clear();
     }
 
     private void WritePage(FakePage page, int within, ReadOnlySpan<byte> data)
     {
-        if (data.IsEmpty) return;
-        if (!page.IsDirty) _dirty.Add(page);
+        if (data.IsEmpty)
+            return;
+        if (!page.IsDirty)
+            _dirty.Add(page);
         page.Write(within, data);
     }
 

@@ -12,6 +12,7 @@ internal sealed class FakePage
     private byte _dirty;
     private byte _ghost;
     private List<(int From, int To)>? _corruption;
+
     // corrupted ranges on the medium, while it differs from the current content
     private List<(int From, int To)>? _mediumCorruption;
 
@@ -26,7 +27,8 @@ internal sealed class FakePage
         int unsynced = _dirty | _ghost;
         for (int sector = offset / FakeInode.SectorBytes; sector * FakeInode.SectorBytes < offset + length; sector++)
         {
-            if ((unsynced & (1 << sector)) != 0) return false;
+            if ((unsynced & (1 << sector)) != 0)
+                return false;
         }
 
         return true;
@@ -54,7 +56,8 @@ internal sealed class FakePage
             int end = offset + data.Length;
             _durable.AsSpan(0, offset).CopyTo(Current);
             _durable.AsSpan(end).CopyTo(Current.AsSpan(end));
-            if (_corruption is not null) _mediumCorruption = [.. _corruption];
+            if (_corruption is not null)
+                _mediumCorruption = [.. _corruption];
         }
 
         data.CopyTo(Current.AsSpan(offset));
@@ -69,7 +72,8 @@ internal sealed class FakePage
 
     public void Sync()
     {
-        if (_durable is null) return;
+        if (_durable is null)
+            return;
         if (_ghost == 0)
         {
             PageArrays.Return(_previous);
@@ -81,7 +85,8 @@ internal sealed class FakePage
         {
             for (int sector = 0; sector < 8; sector++)
             {
-                if ((_dirty & (1 << sector)) != 0) Keep(sector, 0, FakeInode.SectorBytes);
+                if ((_dirty & (1 << sector)) != 0)
+                    Keep(sector, 0, FakeInode.SectorBytes);
             }
         }
 
@@ -100,14 +105,18 @@ internal sealed class FakePage
     /// </summary>
     public void LosePower(SplitMix64 random)
     {
-        if (_durable is null) return;
+        if (_durable is null)
+            return;
         long page = random.NextBelow(4);
         for (int sector = 0; sector < 8; sector++)
         {
-            if ((_dirty & (1 << sector)) == 0) continue;
+            if ((_dirty & (1 << sector)) == 0)
+                continue;
             long fate = page < 2 ? page : random.NextBelow(5) / 2;
-            if (fate == 0) Keep(sector, 0, FakeInode.SectorBytes);
-            if (fate == 2) Keep(sector, 0, (int)random.NextBelow(FakeInode.SectorBytes));
+            if (fate == 0)
+                Keep(sector, 0, FakeInode.SectorBytes);
+            if (fate == 2)
+                Keep(sector, 0, (int)random.NextBelow(FakeInode.SectorBytes));
         }
 
         PageArrays.Return(Current);
@@ -116,7 +125,8 @@ internal sealed class FakePage
         _dirty = 0;
         _ghost = 0;
         // Either version of each sector may have survived, so keep the corrupted ranges of both.
-        if (_mediumCorruption is { } onMedium) (_corruption, _mediumCorruption) = ([.. onMedium, .. _corruption ?? []], null);
+        if (_mediumCorruption is { } onMedium)
+            (_corruption, _mediumCorruption) = ([.. onMedium, .. _corruption ?? []], null);
     }
 
     public void Corrupt(int offset, ReadOnlySpan<byte> data)
@@ -124,7 +134,8 @@ internal sealed class FakePage
         RecordCorruption(offset, data);
         Current = PageArrays.EnsureWritable(Current);
         data.CopyTo(Current.AsSpan(offset));
-        if (_durable is not null) data.CopyTo(Durable().AsSpan(offset));
+        if (_durable is not null)
+            data.CopyTo(Durable().AsSpan(offset));
     }
 
     /// <summary>
@@ -137,7 +148,8 @@ internal sealed class FakePage
     {
         Current = PageArrays.EnsureWritable(Current);
         Current[offset] ^= (byte)(1 << bit);
-        if (_durable is not null) Durable()[offset] ^= (byte)(1 << bit);
+        if (_durable is not null)
+            Durable()[offset] ^= (byte)(1 << bit);
         RecordCorruption(offset, offset + 1);
     }
 
@@ -155,14 +167,19 @@ internal sealed class FakePage
     /// <summary>Records a range as corrupted, excluding the prefix that the new bytes leave unchanged.</summary>
     private void RecordCorruption(int offset, ReadOnlySpan<byte> data)
     {
-        int same = Math.Min(data.CommonPrefixLength(Current.AsSpan(offset)), _durable is null ? int.MaxValue : data.CommonPrefixLength(_durable.AsSpan(offset)));
-        if (same < data.Length) RecordCorruption(offset + same, offset + data.Length);
+        int same = Math.Min(
+            data.CommonPrefixLength(Current.AsSpan(offset)),
+            _durable is null ? int.MaxValue : data.CommonPrefixLength(_durable.AsSpan(offset))
+        );
+        if (same < data.Length)
+            RecordCorruption(offset + same, offset + data.Length);
     }
 
     private void RecordCorruption(int from, int to)
     {
         (_corruption ??= []).Add((from, to));
-        if (_durable is not null) (_mediumCorruption ??= []).Add((from, to));
+        if (_durable is not null)
+            (_mediumCorruption ??= []).Add((from, to));
     }
 
     /// <summary>Returns a writable array with the medium's content.</summary>

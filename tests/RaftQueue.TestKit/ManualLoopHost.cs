@@ -41,7 +41,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         long slices = 0;
         foreach (Loop loop in _loops)
         {
-            if (loop.ToString() == name) slices += loop.Slices;
+            if (loop.ToString() == name)
+                slices += loop.Slices;
         }
 
         return slices;
@@ -70,7 +71,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     {
         foreach (Loop loop in _loops)
         {
-            if (loop.ToString() == name) loop.Hold(clock.MonotonicMicroseconds, untilMicroseconds);
+            if (loop.ToString() == name)
+                loop.Hold(clock.MonotonicMicroseconds, untilMicroseconds);
         }
     }
 
@@ -80,7 +82,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         long now = clock.MonotonicMicroseconds;
         foreach (Loop loop in _loops)
         {
-            if (loop.ToString() == name && loop.HeldUntil > now) return loop.HeldSince;
+            if (loop.ToString() == name && loop.HeldUntil > now)
+                return loop.HeldSince;
         }
 
         return null;
@@ -93,7 +96,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     {
         foreach (Loop loop in _loops)
         {
-            if (loop.ToString() != name) continue;
+            if (loop.ToString() != name)
+                continue;
             loop.SliceMicroseconds = microsecondsPerSlice;
             loop.SlowUntil = untilMicroseconds;
         }
@@ -105,8 +109,10 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         long now = clock.MonotonicMicroseconds;
         foreach (Loop loop in _loops)
         {
-            if (loop.SlowUntil > now) loop.SlowUntil = Forever;
-            else if (loop.HeldUntil > now) loop.Hold(now, Forever);
+            if (loop.SlowUntil > now)
+                loop.SlowUntil = Forever;
+            else if (loop.HeldUntil > now)
+                loop.Hold(now, Forever);
         }
     }
 
@@ -117,14 +123,17 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         int due = 0;
         foreach (Loop loop in _loops)
         {
-            if (loop.RunsAt <= now) due++;
+            if (loop.RunsAt <= now)
+                due++;
         }
 
-        if (due == 0) return false;
+        if (due == 0)
+            return false;
         int selected = due == 1 ? 0 : (int)_random.NextBelow(due);
         foreach (Loop loop in _loops)
         {
-            if (loop.RunsAt > now || selected-- > 0) continue;
+            if (loop.RunsAt > now || selected-- > 0)
+                continue;
             Slices++;
             Digest = SplitMix64.Mix(Digest ^ (ulong)now) + (ulong)loop.Number;
             LastLoop = loop.ToString();
@@ -176,20 +185,23 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
             {
                 _isStalled = false;
                 host.StallChanged?.Invoke(name, false);
-                if (DueAt > now) return;
+                if (DueAt > now)
+                    return;
             }
 
             Slices++;
             DueAt = ILoopBody.Never;
             long next = body.RunOnce();
             DueAt = Math.Min(DueAt, next);
-            if (now < SlowUntil && now + SliceMicroseconds > HeldUntil) Hold(now, now + SliceMicroseconds);
+            if (now < SlowUntil && now + SliceMicroseconds > HeldUntil)
+                Hold(now, now + SliceMicroseconds);
         }
 
         public void Hold(long now, long until)
         {
             HeldUntil = until;
-            if (_isStalled || until <= now) return;
+            if (_isStalled || until <= now)
+                return;
             _isStalled = true;
             HeldSince = now;
             host.StallChanged?.Invoke(name, true);

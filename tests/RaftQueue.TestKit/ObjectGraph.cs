@@ -23,13 +23,16 @@ public sealed class ObjectGraph
     public long Add(params object[] roots)
     {
         long bytes = 0;
-        foreach (object root in roots) Visit(root, typeof(object));
+        foreach (object root in roots)
+            Visit(root, typeof(object));
         while (_pending.TryPop(out object? next))
         {
             bytes += SizeOf(next);
-            if (next is not Array array) VisitFields(next);
+            if (next is not Array array)
+                VisitFields(next);
             else if (array.GetType().GetElementType() is { } element && HasReferences(element))
-                foreach (object? item in array) Visit(item, element);
+                foreach (object? item in array)
+                    Visit(item, element);
         }
 
         return bytes;
@@ -39,7 +42,12 @@ public sealed class ObjectGraph
     private static long SizeOf(object value)
     {
         nint table = value.GetType().TypeHandle.Value;
-        long elements = value switch { Array array => array.LongLength, string text => text.Length, _ => 0 };
+        long elements = value switch
+        {
+            Array array => array.LongLength,
+            string text => text.Length,
+            _ => 0,
+        };
         long bytes = Marshal.ReadInt32(table, 4) + (elements * (ushort)Marshal.ReadInt16(table));
         return (bytes + nint.Size - 1) / nint.Size * nint.Size;
     }
@@ -49,23 +57,28 @@ public sealed class ObjectGraph
     /// </summary>
     private void Visit(object? value, Type declared)
     {
-        if (value is null or MemberInfo) return;
-        if (declared.IsValueType) VisitFields(value);
-        else if (_seen.Add(value)) _pending.Push(value);
+        if (value is null or MemberInfo)
+            return;
+        if (declared.IsValueType)
+            VisitFields(value);
+        else if (_seen.Add(value))
+            _pending.Push(value);
     }
 
     private void VisitFields(object value)
     {
-        foreach (FieldInfo field in ReferenceFieldsOf(value.GetType())) Visit(field.GetValue(value), field.FieldType);
+        foreach (FieldInfo field in ReferenceFieldsOf(value.GetType()))
+            Visit(field.GetValue(value), field.FieldType);
     }
 
     private bool HasReferences(Type type) =>
         !(type.IsPrimitive || type.IsPointer || type.IsFunctionPointer)
-            && (!type.IsValueType || ReferenceFieldsOf(type).Length > 0);
+        && (!type.IsValueType || ReferenceFieldsOf(type).Length > 0);
 
     private FieldInfo[] ReferenceFieldsOf(Type type)
     {
-        if (_fields.TryGetValue(type, out FieldInfo[]? known)) return known;
+        if (_fields.TryGetValue(type, out FieldInfo[]? known))
+            return known;
         FieldInfo[] inherited = type.BaseType is { } parent ? ReferenceFieldsOf(parent) : [];
         return _fields[type] = [.. inherited, .. type.GetFields(DeclaredFields).Where(field => HasReferences(field.FieldType))];
     }

@@ -15,19 +15,24 @@ internal static class PageArrays
     public static byte[] Zeros { get; } = new byte[FakeInode.PageBytes];
 
     public static byte[] Rent() =>
-        _spares is not null && _spares.TryPop(out byte[]? spare) ? spare : GC.AllocateUninitializedArray<byte>(FakeInode.PageBytes);
+        _spares is not null && _spares.TryPop(out byte[]? spare)
+            ? spare
+            : GC.AllocateUninitializedArray<byte>(FakeInode.PageBytes);
 
     public static void Return(byte[]? array)
     {
-        if (array is null || ReferenceEquals(array, Zeros)) return;
+        if (array is null || ReferenceEquals(array, Zeros))
+            return;
         _spares ??= new Stack<byte[]>();
-        if (_spares.Count < MaxKept) _spares.Push(array);
+        if (_spares.Count < MaxKept)
+            _spares.Push(array);
     }
 
     /// <summary>Returns the array itself, or a writable copy if it is <see cref="Zeros"/>.</summary>
     public static byte[] EnsureWritable(byte[] array)
     {
-        if (!ReferenceEquals(array, Zeros)) return array;
+        if (!ReferenceEquals(array, Zeros))
+            return array;
         byte[] copy = Rent();
         copy.AsSpan().Clear();
         return copy;

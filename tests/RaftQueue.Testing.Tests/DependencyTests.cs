@@ -44,8 +44,12 @@ public sealed class DependencyTests : IDisposable
     private static readonly NewJob Last = NewJob.Of(new Whole("book")) with { Priority = 9 };
 
     private readonly ServiceProvider _services = new ServiceCollection()
-        .AddJobHandler<Part, PartHandler>("parts").AddJobHandler<Whole, WholeHandler>("parts").AddJobHandler<Whole, WholeHandler>("wholes")
-        .AddJobHandler<Binding, BindingHandler>("bindings").AddTestQueue().BuildServiceProvider();
+        .AddJobHandler<Part, PartHandler>("parts")
+        .AddJobHandler<Whole, WholeHandler>("parts")
+        .AddJobHandler<Whole, WholeHandler>("wholes")
+        .AddJobHandler<Binding, BindingHandler>("bindings")
+        .AddTestQueue()
+        .BuildServiceProvider();
 
     private TestQueue Queue => _services.GetRequiredService<TestQueue>();
 
@@ -56,7 +60,14 @@ public sealed class DependencyTests : IDisposable
     [InlineData("wholes")]
     public async Task TheLastJobOfABatchRunsAfterTheOthersAndReceivesTheirResults(string queue)
     {
-        EnqueuedJob whole = await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(4))], Last with { Queue = queue });
+        EnqueuedJob whole = await Queue.Client.BatchAsync(
+            "parts",
+            [NewJob.Of(new Part(3)), NewJob.Of(new Part(4))],
+            Last with
+            {
+                Queue = queue,
+            }
+        );
         Assert.Equal([JobState.Ready, JobState.Ready, JobState.Blocked], Queue.Jobs.Select(job => job.State));
         Assert.Equal([true, true], Queue.Jobs[2].Dependencies.Select(part => part.IsPending));
         Assert.Equal(3, await Queue.RunDueJobsAsync());
@@ -69,10 +80,23 @@ public sealed class DependencyTests : IDisposable
     {
         EnqueuedJob dead = await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last);
         await Queue.Client.EnqueueAsync("wholes", new Whole("after a dead one"), new NewJob { DependsOn = [dead.Id] });
-        await Queue.Client.BatchAsync("parts", [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))], Last with { OnDependencyFailure = DependencyFailureBehavior.Run });
+        await Queue.Client.BatchAsync(
+            "parts",
+            [NewJob.Of(new Part(3)), NewJob.Of(new Part(-1))],
+            Last with
+            {
+                OnDependencyFailure = DependencyFailureBehavior.Run,
+            }
+        );
         Assert.Equal(5, await Queue.RunDueJobsAsync());
-        Assert.Equal([(JobState.Dead, "dependency"), (JobState.Dead, "dependency")], Queue.Jobs.Skip(2).Take(2).Select(job => (job.State, job.Reason)));
-        Assert.Equal((JobState.Succeeded, null, "[3,null]"), (Queue.Jobs[^1].State, Queue.Jobs[^1].Reason, Queue.Jobs[^1].Result?.Text));
+        Assert.Equal(
+            [(JobState.Dead, "dependency"), (JobState.Dead, "dependency")],
+            Queue.Jobs.Skip(2).Take(2).Select(job => (job.State, job.Reason))
+        );
+        Assert.Equal(
+            (JobState.Succeeded, null, "[3,null]"),
+            (Queue.Jobs[^1].State, Queue.Jobs[^1].Reason, Queue.Jobs[^1].Result?.Text)
+        );
     }
 
     [Fact]
@@ -90,7 +114,9 @@ public sealed class DependencyTests : IDisposable
     public async Task AnUnknownDependencyRejectsTheWholeBatch()
     {
         NewJob[] jobs = [new NewJob(), new NewJob { DependsOn = ["unknown"] }];
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => Queue.Client.EnqueueBatchAsync("parts", jobs));
+        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            Queue.Client.EnqueueBatchAsync("parts", jobs)
+        );
         Assert.Equal(("job_not_found", 404, false), (refused.Code, refused.Status, refused.IsOutcomeUnknown));
         Assert.Empty(Queue.Jobs);
     }
@@ -98,8 +124,14 @@ public sealed class DependencyTests : IDisposable
     [Fact]
     public async Task AScheduledJobCannotHaveDependencies()
     {
-        var weekly = new NewSchedule("parts") { Cron = "@weekly", Job = new NewJob { DependsOn = ["test-1"] } };
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => Queue.Client.PutScheduleAsync("weekly", weekly));
+        var weekly = new NewSchedule("parts")
+        {
+            Cron = "@weekly",
+            Job = new NewJob { DependsOn = ["test-1"] },
+        };
+        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            Queue.Client.PutScheduleAsync("weekly", weekly)
+        );
         Assert.Equal("invalid_request", refused.Code);
     }
 }

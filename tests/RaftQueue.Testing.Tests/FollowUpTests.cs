@@ -109,16 +109,22 @@ public sealed class FollowUpTests
     [InlineData("throw once", 2, true, "parcels")]
     [InlineData("throw", 2, true, "apologies")]
     public async Task AFilterThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(
-        string ending, int calls, bool rethrows, string queues) =>
-        Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryFilter(calls, rethrows))).FollowUps);
+        string ending,
+        int calls,
+        bool rethrows,
+        string queues
+    ) => Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryFilter(calls, rethrows))).FollowUps);
 
     /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
     private static async Task<(Job Job, string FollowUps)> RunAsync(Order order, int maxAttempts, IJobFilter? filter = null)
     {
         IServiceCollection collection = new ServiceCollection().AddSingleton<TimeProvider, StoppedClock>();
-        if (filter is not null) collection.AddSingleton(filter);
-        await using ServiceProvider services =
-            collection.AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();
+        if (filter is not null)
+            collection.AddSingleton(filter);
+        await using ServiceProvider services = collection
+            .AddJobHandler<Order, OrderHandler>("orders")
+            .AddTestQueue()
+            .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("orders", order, new NewJob { MaxAttempts = maxAttempts });
         Assert.Equal(1, await queue.RunDueJobsAsync());

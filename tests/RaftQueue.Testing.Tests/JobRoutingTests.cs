@@ -140,7 +140,9 @@ public sealed class JobRoutingTests
         await queue.Client.EnqueueAsync<Payment>("q", new Transfer("3"));
         await queue.RunDueJobsAsync();
         Assert.Equal(
-            [(typeof(Payment), new Card("1")), (typeof(Payment), new Card("2")), (typeof(Transfer), new Transfer("3"))], _runs);
+            [(typeof(Payment), new Card("1")), (typeof(Payment), new Card("2")), (typeof(Transfer), new Transfer("3"))],
+            _runs
+        );
         Assert.Equal([new Card("1"), new Card("2"), new Transfer("3")], queue.Payloads<Payment>("q"));
         Assert.Equal("""{"$type":"card","number":"1"}""", queue.Jobs[0].Payload?.Text);
     }
@@ -160,27 +162,29 @@ public sealed class JobRoutingTests
     [Fact]
     public async Task TwoTypesWithOneAttributeNameFailAtStartup()
     {
-        string message = await StartupErrorAsync(services => services
-            .AddJobHandler<OldReceipt, Recorder<OldReceipt>>("q")
-            .AddJobHandler<Receipt, Recorder<Receipt>>("q"));
+        string message = await StartupErrorAsync(services =>
+            services.AddJobHandler<OldReceipt, Recorder<OldReceipt>>("q").AddJobHandler<Receipt, Recorder<Receipt>>("q")
+        );
         Assert.Contains("\"receipt\"", message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task TwoHandlersThatClaimOneNameFailAtStartup()
     {
-        string message = await StartupErrorAsync(services => services
-            .AddJobHandler<Invoice, Recorder<Invoice>>("q", types: ["mail"])
-            .AddJobHandler<Welcome, Recorder<Welcome>>("q", types: ["welcome", "mail"]));
+        string message = await StartupErrorAsync(services =>
+            services
+                .AddJobHandler<Invoice, Recorder<Invoice>>("q", types: ["mail"])
+                .AddJobHandler<Welcome, Recorder<Welcome>>("q", types: ["welcome", "mail"])
+        );
         Assert.Matches("Invoice.*Welcome.*\"mail\"", message);
     }
 
     [Fact]
     public async Task TwoHandlersForJobsWithoutATypeFailAtStartup()
     {
-        string message = await StartupErrorAsync(services => services
-            .AddJobHandler<string, Recorder<string>>("q")
-            .AddJobHandler<JsonElement, Recorder<JsonElement>>("q"));
+        string message = await StartupErrorAsync(services =>
+            services.AddJobHandler<string, Recorder<string>>("q").AddJobHandler<JsonElement, Recorder<JsonElement>>("q")
+        );
         Assert.Contains("without a type", message, StringComparison.Ordinal);
     }
 
@@ -201,8 +205,11 @@ public sealed class JobRoutingTests
     private static async Task AssertNotHandledAsync<THandled, TEnqueued>(TEnqueued payload)
     {
         var runs = new Runs();
-        await using ServiceProvider services = new ServiceCollection().AddSingleton(runs)
-            .AddJobHandler<THandled, Recorder<THandled>>("q").AddTestQueue().BuildServiceProvider();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSingleton(runs)
+            .AddJobHandler<THandled, Recorder<THandled>>("q")
+            .AddTestQueue()
+            .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("q", payload);
         await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());

@@ -22,7 +22,8 @@ public sealed class TestQueueTests
     {
         public Task HandleAsync(Reminder job, JobContext context, CancellationToken cancellationToken)
         {
-            if (context.Attempt == 1) throw new InvalidOperationException("mailbox full");
+            if (context.Attempt == 1)
+                throw new InvalidOperationException("mailbox full");
             context.Outcome = JobOutcome.Done(JsonText.FromString(job.Name));
             return Task.CompletedTask;
         }
@@ -66,10 +67,17 @@ public sealed class TestQueueTests
         _clock.Now += TimeSpan.FromDays(7);
         Assert.Equal(1, await queue.RunDueJobsAsync());
         Assert.Equal(JobState.Scheduled, queue.Jobs[1].State);
-        Assert.StartsWith("System.InvalidOperationException: mailbox full\n", queue.Jobs[1].Error!.ReplaceLineEndings("\n"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "System.InvalidOperationException: mailbox full\n",
+            queue.Jobs[1].Error!.ReplaceLineEndings("\n"),
+            StringComparison.Ordinal
+        );
         _clock.Now += TimeSpan.FromSeconds(5);
         Assert.Equal(1, await queue.RunDueJobsAsync());
-        Assert.Equal(("\"Ada\"", JobState.Succeeded, 2), (queue.Jobs[1].Result!.Value.Text, queue.Jobs[1].State, queue.Jobs[1].Attempt));
+        Assert.Equal(
+            ("\"Ada\"", JobState.Succeeded, 2),
+            (queue.Jobs[1].Result!.Value.Text, queue.Jobs[1].State, queue.Jobs[1].Attempt)
+        );
         await host.StopAsync();
     }
 
@@ -78,7 +86,10 @@ public sealed class TestQueueTests
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
-        await queue.Client.PutScheduleAsync("weekly", new NewSchedule("mail") { Cron = "0 8 * * 1", Job = NewJob.Of(new Welcome("Ada")) });
+        await queue.Client.PutScheduleAsync(
+            "weekly",
+            new NewSchedule("mail") { Cron = "0 8 * * 1", Job = NewJob.Of(new Welcome("Ada")) }
+        );
         Assert.Equal("0 8 * * 1", queue.Schedules["weekly"].Cron);
         Assert.Empty(queue.Jobs);
         await queue.Client.RunScheduleAsync("weekly");
@@ -97,7 +108,9 @@ public sealed class TestQueueTests
         EnqueuedJob second = await queue.Client.EnqueueAsync("mail", once);
         Assert.Equal((first.Id, true), (second.Id, second.Duplicate));
         var reject = new NewJob { Unique = new UniqueOptions("ada") { OnConflict = UniqueConflict.Reject } };
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() => queue.Client.EnqueueBatchAsync("mail", [new NewJob(), reject]));
+        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            queue.Client.EnqueueBatchAsync("mail", [new NewJob(), reject])
+        );
         Assert.Equal("unique_conflict", refused.Code);
         Assert.Single(queue.Jobs);
     }
@@ -124,7 +137,10 @@ public sealed class TestQueueTests
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("exports", new Export(2));
         Assert.Equal(1, await queue.RunDueJobsAsync());
-        Assert.Equal((JobState.Succeeded, "50", null), (queue.Jobs[0].State, queue.Jobs[0].Result?.Text, queue.Jobs[0].Progress?.Text));
+        Assert.Equal(
+            (JobState.Succeeded, "50", null),
+            (queue.Jobs[0].State, queue.Jobs[0].Result?.Text, queue.Jobs[0].Progress?.Text)
+        );
     }
 
     [Fact]
@@ -201,9 +217,13 @@ public sealed class TestQueueTests
     public async Task FiltersWrapEveryEnqueueAndEveryHandler()
     {
         var counting = new CountingFilter();
-        await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
-            .AddSingleton<IJobFilter, TenantFilter>().AddSingleton<IJobFilter>(counting)
-            .AddJobHandler<Report, ReportHandler>("reports").AddTestQueue().BuildServiceProvider(validateScopes: true);
+        await using ServiceProvider services = new ServiceCollection()
+            .AddScoped<Tenant>()
+            .AddSingleton<IJobFilter, TenantFilter>()
+            .AddSingleton<IJobFilter>(counting)
+            .AddJobHandler<Report, ReportHandler>("reports")
+            .AddTestQueue()
+            .BuildServiceProvider(validateScopes: true);
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("reports", new Report(2026));
         NewJob withHeaders = NewJob.Of(new Report(2028)) with { Headers = new Dictionary<string, string> { ["a"] = "b" } };
@@ -217,9 +237,11 @@ public sealed class TestQueueTests
     [Fact]
     public async Task AHandlerReceivesItsRegisteredTypes()
     {
-        await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>()
-            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!]).AddTestQueue()
-                .BuildServiceProvider();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddScoped<Tenant>()
+            .AddJobHandler<Report, ReportHandler>("reports", types: ["report", JobTypes.NameOf(typeof(Report))!])
+            .AddTestQueue()
+            .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("reports", new Report(2026), new NewJob { Type = "report" });
         await queue.Client.EnqueueAsync("reports", new Report(2027));
@@ -233,8 +255,10 @@ public sealed class TestQueueTests
         public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
             context.Then("parcels", new Report(job.Id), new NewJob { Delay = TimeSpan.FromDays(context.Attempt) });
-            if (context.Attempt == 1) throw new InvalidOperationException("the bank is closed");
-            if (context.Attempt == 2) context.Outcome = JobOutcome.Failed("declined", TimeSpan.FromSeconds(5));
+            if (context.Attempt == 1)
+                throw new InvalidOperationException("the bank is closed");
+            if (context.Attempt == 2)
+                context.Outcome = JobOutcome.Failed("declined", TimeSpan.FromSeconds(5));
             return Task.CompletedTask;
         }
     }
@@ -243,8 +267,14 @@ public sealed class TestQueueTests
     [Fact]
     public async Task AFollowUpJobIsEnqueuedWhenTheHandlerSucceeds()
     {
-        await using ServiceProvider services = new ServiceCollection().AddScoped<Tenant>().AddSingleton<TimeProvider>(_clock)
-            .AddSingleton<IJobFilter, TenantFilter>().AddSingleton<IJobFilter>(new CountingFilter()).AddJobHandler<Order, OrderHandler>("orders").AddTestQueue().BuildServiceProvider();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddScoped<Tenant>()
+            .AddSingleton<TimeProvider>(_clock)
+            .AddSingleton<IJobFilter, TenantFilter>()
+            .AddSingleton<IJobFilter>(new CountingFilter())
+            .AddJobHandler<Order, OrderHandler>("orders")
+            .AddTestQueue()
+            .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("orders", new Order(7));
         for (int attempt = 1; attempt <= 3; attempt++)
@@ -255,7 +285,10 @@ public sealed class TestQueueTests
         }
 
         Assert.Equal([new Report(7)], queue.Payloads<Report>("parcels"));
-        Assert.Equal((_clock.Now - TimeSpan.FromSeconds(5) + TimeSpan.FromDays(3), "acme"), (queue.Jobs[1].RunAt, queue.Jobs[1].Headers["tenant"]));
+        Assert.Equal(
+            (_clock.Now - TimeSpan.FromSeconds(5) + TimeSpan.FromDays(3), "acme"),
+            (queue.Jobs[1].RunAt, queue.Jobs[1].Headers["tenant"])
+        );
     }
 
     private IHost Build()

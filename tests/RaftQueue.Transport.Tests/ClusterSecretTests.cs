@@ -13,7 +13,12 @@ public sealed class ClusterSecretTests
     [InlineData(Secret, null, Secret, null)]
     [InlineData(Next, Secret, Secret, null)]
     [InlineData(Next, Secret, Next, null)]
-    public async Task NodesThatShareASecretConnectInEitherDirection(string one, string? onePrevious, string two, string? twoPrevious)
+    public async Task NodesThatShareASecretConnectInEitherDirection(
+        string one,
+        string? onePrevious,
+        string two,
+        string? twoPrevious
+    )
     {
         foreach (bool oneDials in new[] { true, false })
         {
@@ -70,7 +75,9 @@ public sealed class ClusterSecretTests
         greeting[4] = 3; // the id of the node that node 1 dialed
         await fromOne.SendAsync(greeting);
         await RelayAsync(fromOne, toTwo, new byte[64]);
-        await two.Handler.UntilAsync(events => events.Any(item => item.What == "refused" && item.Text!.Contains("another ClusterSecret", StringComparison.Ordinal)));
+        await two.Handler.UntilAsync(events =>
+            events.Any(item => item.What == "refused" && item.Text!.Contains("another ClusterSecret", StringComparison.Ordinal))
+        );
         Assert.Equal(0, await toTwo.ReceiveAsync(new byte[1]));
     }
 
@@ -82,7 +89,7 @@ public sealed class ClusterSecretTests
 
     private static async Task ReadAsync(Socket from, byte[] buffer)
     {
-        for (int filled = 0; filled < buffer.Length;)
+        for (int filled = 0; filled < buffer.Length; )
         {
             int count = await from.ReceiveAsync(buffer.AsMemory(filled));
             Assert.NotEqual(0, count);

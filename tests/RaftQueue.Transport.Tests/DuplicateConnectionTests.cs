@@ -63,7 +63,8 @@ public sealed class DuplicateConnectionTests
         await one.Handler.UntilAsync("received", 2);
         Assert.Equal(
             "connected  received 1 disconnected  connected  received 3",
-            string.Join(" ", one.Handler.Events.Select(item => $"{item.What} {string.Join(",", item.Payload)}")));
+            string.Join(" ", one.Handler.Events.Select(item => $"{item.What} {string.Join(",", item.Payload)}"))
+        );
     }
 
     /// <summary>Models a copy of a data directory that is started while the original is running.</summary>
@@ -82,10 +83,16 @@ public sealed class DuplicateConnectionTests
             copy.Start(one);
             await copy.Handler.UntilAsync("runs already");
             RecordingHandler.Event reported = one.Handler.Events.Find(item => item.What == "runs already")!;
-            Assert.Equal("node 2 is already running at node2:81: node 1 rejects a second process with the same NodeId."
-                + " A copy of a data directory is not a backup and must not be started", reported.Text);
+            Assert.Equal(
+                "node 2 is already running at node2:81: node 1 rejects a second process with the same NodeId."
+                    + " A copy of a data directory is not a backup and must not be started",
+                reported.Text
+            );
             Assert.Equal((two.Id, reported.Text), (copy.Handler.Events[0].Peer, copy.Handler.Events[0].Text));
-            Assert.Equal(0, one.Handler.Count("disconnected") + copy.Handler.Count("connected") + two.Handler.Count("runs already"));
+            Assert.Equal(
+                0,
+                one.Handler.Count("disconnected") + copy.Handler.Count("connected") + two.Handler.Count("runs already")
+            );
             await copy.Network.DisposeAsync();
         }
 
@@ -110,7 +117,8 @@ public sealed class DuplicateConnectionTests
         Assert.Equal(FrameKind.HelloReply, (await next.ReadAsync())!.Value.Header.Kind);
 
         // The timeout may close the connection before the ping is written.
-        while (await last.ReadAsync() is { } frame) Assert.Equal(FrameKind.Ping, frame.Header.Kind);
+        while (await last.ReadAsync() is { } frame)
+            Assert.Equal(FrameKind.Ping, frame.Header.Kind);
         await one.Handler.UntilAsync(_ => one.Handler.Count("connected") == 2);
         Assert.Equal("connected disconnected connected", string.Join(" ", one.Handler.Events.Select(item => item.What)));
     }
@@ -125,7 +133,8 @@ public sealed class DuplicateConnectionTests
         await using var one = new TestNode(1, options: options => options with { RefusedRetryMs = 50 });
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
-        using (RawPeer before = await listener.AcceptAsync()) await before.AcceptHelloAsync(2, 1);
+        using (RawPeer before = await listener.AcceptAsync())
+            await before.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("disconnected");
         for (int refusals = 0; refusals < 2; refusals++)
         {
@@ -163,7 +172,10 @@ public sealed class DuplicateConnectionTests
             await using var one = new TestNode(1);
             await using var two = new TestNode(2);
             using var together = new Barrier(2);
-            await Task.WhenAll(Task.Run(() => StartTogether(together, one, two)), Task.Run(() => StartTogether(together, two, one)));
+            await Task.WhenAll(
+                Task.Run(() => StartTogether(together, one, two)),
+                Task.Run(() => StartTogether(together, two, one))
+            );
             await one.UntilConnectedAsync(two);
             await two.UntilConnectedAsync(one);
             await Task.WhenAll(ExchangeAsync(one, two), ExchangeAsync(two, one));
@@ -208,24 +220,34 @@ public sealed class DuplicateConnectionTests
     [Fact]
     public async Task AllNodesReconnectAfterRandomPeerChurn()
     {
-        int seed = Environment.GetEnvironmentVariable("RAFTQUEUE_SEED") is { Length: > 0 } text ? int.Parse(text) : Random.Shared.Next();
-        string replay = $"RAFTQUEUE_SEED={seed} dotnet test tests/RaftQueue.Transport.Tests --filter {nameof(AllNodesReconnectAfterRandomPeerChurn)}";
+        int seed = Environment.GetEnvironmentVariable("RAFTQUEUE_SEED") is { Length: > 0 } text
+            ? int.Parse(text)
+            : Random.Shared.Next();
+        string replay =
+            $"RAFTQUEUE_SEED={seed} dotnet test tests/RaftQueue.Transport.Tests --filter "
+            + $"{nameof(AllNodesReconnectAfterRandomPeerChurn)}";
         var random = new Random(seed);
         TestNode[] nodes = [.. Enumerable.Range(1, 3).Select(id => new TestNode(id, options: Quick))];
         try
         {
-            foreach (TestNode node in nodes) node.Start(nodes);
+            foreach (TestNode node in nodes)
+                node.Start(nodes);
             for (int step = 0; step < 200; step++)
             {
                 TestNode node = nodes[random.Next(3)];
                 node.Network.UpdatePeers([.. nodes.Where(_ => random.Next(3) > 0).Select(other => other.Address)]);
-                foreach (TestNode other in nodes) node.Send(other, new byte[random.Next(400_000)], urgent: random.Next(2) == 0);
-                if (random.Next(4) == 0) await Task.Delay(random.Next(30));
+                foreach (TestNode other in nodes)
+                    node.Send(other, new byte[random.Next(400_000)], urgent: random.Next(2) == 0);
+                if (random.Next(4) == 0)
+                    await Task.Delay(random.Next(30));
             }
 
-            foreach (TestNode node in nodes) node.Network.UpdatePeers([.. nodes.Select(other => other.Address)]);
-            await WaitUntilAsync(() => nodes.All(node => nodes.All(other => other == node || node.Handler.IsConnected(other.Id)))
-                && nodes.Sum(node => node.Network.InboundConnections) == 3);
+            foreach (TestNode node in nodes)
+                node.Network.UpdatePeers([.. nodes.Select(other => other.Address)]);
+            await WaitUntilAsync(() =>
+                nodes.All(node => nodes.All(other => other == node || node.Handler.IsConnected(other.Id)))
+                && nodes.Sum(node => node.Network.InboundConnections) == 3
+            );
             Assert.All(nodes, node => Assert.Equal(0, node.Handler.Count("runs already")));
         }
         catch (Exception exception)
@@ -233,11 +255,18 @@ public sealed class DuplicateConnectionTests
             Assert.Fail($"{replay}\n{exception}");
         }
 
-        foreach (TestNode node in nodes) await node.DisposeAsync();
+        foreach (TestNode node in nodes)
+            await node.DisposeAsync();
     }
 
     private static TransportOptions Quick(TransportOptions options) =>
-        options with { MinRetryMs = 1, MaxRetryMs = 20, CloseTimeoutMs = 200, HandshakeTimeoutMs = 500 };
+        options with
+        {
+            MinRetryMs = 1,
+            MaxRetryMs = 20,
+            CloseTimeoutMs = 200,
+            HandshakeTimeoutMs = 500,
+        };
 
     private static HelloMessage Hello(bool insists) => new(ConnectionPurpose.Peer, insists, TestNode.HandshakeOf(2, 1));
 
@@ -262,7 +291,8 @@ public sealed class DuplicateConnectionTests
     private static async Task WaitUntilAsync(Func<bool> condition)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!condition()) await Task.Delay(5, limit.Token);
+        while (!condition())
+            await Task.Delay(5, limit.Token);
     }
 
     private static async Task AssertDuplicateAsync(RawPeer peer)

@@ -18,20 +18,45 @@ public sealed class FrameTests
             from seed in Gen.Choose(0, int.MaxValue)
             select (sizes, seed);
         Prop.ForAll(cases.ToArbitrary(), item =>
-        {
-            var random = new Random(item.Seed);
-            byte[][] messages = [.. item.Sizes.Select(size => { byte[] bytes = new byte[size]; random.NextBytes(bytes); return bytes; })];
-            using var queue = new SendQueue(long.MaxValue, long.MaxValue);
-            foreach (byte[] message in messages)
             {
-                // The queue copies all, part or none of the message.
-                int copied = random.Next(4) == 0 ? message.Length : random.Next(2) == 0 ? Math.Min(message.Length, random.Next(100)) : random.Next(message.Length + 1);
-                Assert.True(queue.TryAdd(FrameKind.Raft, new ShardId(7), false, s_sender, s_target, message.AsSpan(0, copied), message.AsMemory(copied)));
-            }
+                var random = new Random(item.Seed);
+                byte[][] messages =
+                [
+                    .. item.Sizes.Select(size =>
+                    {
+                        byte[] bytes = new byte[size];
+                        random.NextBytes(bytes);
+                        return bytes;
+                    }),
+                ];
+                using var queue = new SendQueue(long.MaxValue, long.MaxValue);
+                foreach (byte[] message in messages)
+                {
+                    // The queue copies all, part or none of the message.
+                    int copied =
+                        random.Next(4) == 0 ? message.Length
+                        : random.Next(2) == 0 ? Math.Min(message.Length, random.Next(100))
+                        : random.Next(message.Length + 1);
+                    Assert.True(
+                        queue.TryAdd(
+                            FrameKind.Raft,
+                            new ShardId(7),
+                            false,
+                            s_sender,
+                            s_target,
+                            message.AsSpan(0, copied),
+                            message.AsMemory(copied)
+                        )
+                    );
+                }
 
-            List<byte[]> joined = Join(Drain(queue), random);
-            return queue.QueuedBytes == 0 && queue.IsIdle && joined.Count == messages.Length && joined.Zip(messages).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second));
-        }).Check(Config.QuickThrowOnFailure);
+                List<byte[]> joined = Join(Drain(queue), random);
+                return queue.QueuedBytes == 0
+                    && queue.IsIdle
+                    && joined.Count == messages.Length
+                    && joined.Zip(messages).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second));
+            })
+            .Check(Config.QuickThrowOnFailure);
     }
 
     [Theory]
@@ -41,7 +66,17 @@ public sealed class FrameTests
     {
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
         byte[] bulk = new byte[3_000_000];
-        Assert.True(queue.TryAdd(FrameKind.Raft, default, urgent: false, s_sender, s_target, bulk.AsSpan(0, copied), bulk.AsMemory(copied)));
+        Assert.True(
+            queue.TryAdd(
+                FrameKind.Raft,
+                default,
+                urgent: false,
+                s_sender,
+                s_target,
+                bulk.AsSpan(0, copied),
+                bulk.AsMemory(copied)
+            )
+        );
         int first = queue.Take().Length;
         Assert.True(queue.Sent(first));
         Assert.True(queue.TryAdd(FrameKind.Raft, default, urgent: true, s_sender, s_target, [1]));
@@ -49,7 +84,10 @@ public sealed class FrameTests
         Assert.InRange(first, 1, FrameHeader.MaxFrameBytes);
         Assert.Equal(2 * (FrameHeader.Size + 1), queue.Take().Length);
         Assert.True(queue.Sent(2 * (FrameHeader.Size + 1)));
-        Assert.Equal(bulk.Length + MessageJoiner.LengthPrefix + (12 * FrameHeader.Size), first + Drain(queue).Sum(chunk => chunk.Length));
+        Assert.Equal(
+            bulk.Length + MessageJoiner.LengthPrefix + (12 * FrameHeader.Size),
+            first + Drain(queue).Sum(chunk => chunk.Length)
+        );
         Assert.Equal(0, queue.QueuedBytes);
     }
 
@@ -57,7 +95,8 @@ public sealed class FrameTests
     public void AllQueuedFramesOfALaneAreSentTogether()
     {
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
-        for (int i = 0; i < 1_000; i++) Assert.True(queue.TryAdd(FrameKind.Raft, default, false, s_sender, s_target, new byte[100]));
+        for (int i = 0; i < 1_000; i++)
+            Assert.True(queue.TryAdd(FrameKind.Raft, default, false, s_sender, s_target, new byte[100]));
         Assert.Equal(1_000 * (FrameHeader.Size + 100), queue.Take().Length);
         Assert.True(queue.Take().IsEmpty);
         Assert.False(queue.IsIdle);
@@ -131,7 +170,8 @@ public sealed class FrameTests
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
-            for (int i = 0; i < 100; i++) Cycle(queue, message);
+            for (int i = 0; i < 100; i++)
+                Cycle(queue, message);
             allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         }
 
@@ -189,12 +229,15 @@ public sealed class FrameTests
         Assert.Equal([1, 2, 3], message!.Value.ToArray());
     }
 
-    private static FrameHeader Header(FrameFlags flags, int length) => new(FrameKind.Raft, flags, default, length, s_sender, s_target);
+    private static FrameHeader Header(FrameFlags flags, int length) =>
+        new(FrameKind.Raft, flags, default, length, s_sender, s_target);
 
     private static void Cycle(SendQueue queue, byte[] message)
     {
-        for (int i = 0; i < 20; i++) queue.TryAdd(FrameKind.Raft, default, i % 2 == 0, s_sender, s_target, message);
-        while (queue.Take() is { IsEmpty: false } chunk) queue.Sent(chunk.Length);
+        for (int i = 0; i < 20; i++)
+            queue.TryAdd(FrameKind.Raft, default, i % 2 == 0, s_sender, s_target, message);
+        while (queue.Take() is { IsEmpty: false } chunk)
+            queue.Sent(chunk.Length);
     }
 
     private static List<byte[]> Drain(SendQueue queue)
@@ -216,7 +259,8 @@ public sealed class FrameTests
         var joiner = new MessageJoiner();
         var messages = new List<byte[]>();
         using var whole = new MemoryStream();
-        foreach (byte[] chunk in chunks) whole.Write(chunk);
+        foreach (byte[] chunk in chunks)
+            whole.Write(chunk);
         ReadOnlyMemory<byte> stream = whole.ToArray();
         while (true)
         {
@@ -224,11 +268,14 @@ public sealed class FrameTests
             {
                 Assert.Equal(new ShardId(7), header.Shard);
                 Assert.True(joiner.TryAdd(header, payload, out ReadOnlyMemory<byte>? message));
-                if (!MessageJoiner.IsUnfragmented(header)) parser.Recycle(payload);
-                if (message is { } joined) messages.Add(joined.ToArray());
+                if (!MessageJoiner.IsUnfragmented(header))
+                    parser.Recycle(payload);
+                if (message is { } joined)
+                    messages.Add(joined.ToArray());
             }
 
-            if (stream.IsEmpty) return messages;
+            if (stream.IsEmpty)
+                return messages;
             Memory<byte> buffer = parser.NextBuffer();
             int count = Math.Min(Math.Min(buffer.Length, stream.Length), random.Next(1, random.Next(2) == 0 ? 50 : 100_000));
             stream[..count].CopyTo(buffer);

@@ -14,44 +14,61 @@ public sealed class FuzzTests
     private static readonly Gen<byte[]> s_garbage = Gen.Sized(size => Gen.ArrayOf(ArbMap.Default.GeneratorFor<byte>(), size * 4));
 
     [Fact]
-    public void Messages() => Fuzz(
-        Wire.Messages.ArrayOf().Select(messages => MessageCodecTests.Encode(messages)),
-        bytes => MessageCodec.TryDecode(bytes, []));
+    public void Messages() =>
+        Fuzz(Wire.Messages.ArrayOf().Select(messages => MessageCodecTests.Encode(messages)), bytes =>
+            MessageCodec.TryDecode(bytes, [])
+        );
 
     [Fact]
-    public void Handshakes() => Fuzz(Wire.Handshakes.Select(item => Wire.Encode(item)), bytes => ControlMessageCodec.TryDecode(bytes, out Handshake? _));
+    public void Handshakes() =>
+        Fuzz(Wire.Handshakes.Select(item => Wire.Encode(item)), bytes => ControlMessageCodec.TryDecode(bytes, out Handshake? _));
 
     [Fact]
-    public void Hellos() => Fuzz(
-        Wire.Handshakes.Select(item => Wire.Encode(new HelloMessage(ConnectionPurpose.Transfer, true, item))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out HelloMessage? _));
+    public void Hellos() =>
+        Fuzz(Wire.Handshakes.Select(item => Wire.Encode(new HelloMessage(ConnectionPurpose.Transfer, true, item))), bytes =>
+            ControlMessageCodec.TryDecode(bytes, out HelloMessage? _)
+        );
 
     [Fact]
-    public void Goodbyes() => Fuzz(
-        Gen.Elements("", "why", new string('x', 300)).Select(why => Wire.Encode(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, why))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? _));
+    public void Goodbyes() =>
+        Fuzz(
+            Gen.Elements("", "why", new string('x', 300))
+                .Select(why => Wire.Encode(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, why))),
+            bytes => ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? _)
+        );
 
     [Fact]
-    public void BootstrapResponses() => Fuzz(
-        Gen.ArrayOf(Gen.Elements(true, false)).Select(blank => Wire.Encode(new BootstrapResponse
-        {
-            ClusterId = "c",
-            Incarnation = new Incarnation(5),
-            MembersDigest = 6,
-            Shards = blank.Length,
-            BlankShards = blank,
-        })),
-        bytes => BootstrapResponse.TryDecode(bytes, out _));
+    public void BootstrapResponses() =>
+        Fuzz(
+            Gen.ArrayOf(Gen.Elements(true, false))
+                .Select(blank =>
+                    Wire.Encode(
+                        new BootstrapResponse
+                        {
+                            ClusterId = "c",
+                            Incarnation = new Incarnation(5),
+                            MembersDigest = 6,
+                            Shards = blank.Length,
+                            BlankShards = blank,
+                        }
+                    )
+                ),
+            bytes => BootstrapResponse.TryDecode(bytes, out _)
+        );
 
     [Fact]
-    public void TransferRequests() => Fuzz(
-        Gen.Choose(0, ushort.MaxValue).Select(shard => Wire.Encode(new TransferRequest(new ShardId((ushort)shard), new LogIndex(9)))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out TransferRequest? _));
+    public void TransferRequests() =>
+        Fuzz(
+            Gen.Choose(0, ushort.MaxValue)
+                .Select(shard => Wire.Encode(new TransferRequest(new ShardId((ushort)shard), new LogIndex(9)))),
+            bytes => ControlMessageCodec.TryDecode(bytes, out TransferRequest? _)
+        );
 
     [Fact]
-    public void TransferHeads() => Fuzz(
-        s_garbage.Select(info => Wire.Encode(new TransferHead(TransferOutcome.Opened, info))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out TransferHead? _));
+    public void TransferHeads() =>
+        Fuzz(s_garbage.Select(info => Wire.Encode(new TransferHead(TransferOutcome.Opened, info))), bytes =>
+            ControlMessageCodec.TryDecode(bytes, out TransferHead? _)
+        );
 
     [Theory]
     [InlineData("")]
@@ -81,28 +98,43 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    public void PageRequests() => Fuzz(
-        Wire.PageNames.ArrayOf().Select(names => Wire.Encode(new PageRequest([.. names.Take(TransferLimits.MaxNames)]))),
-        bytes => ControlMessageCodec.TryDecode(bytes, out PageRequest? _));
+    public void PageRequests() =>
+        Fuzz(
+            Wire.PageNames.ArrayOf().Select(names => Wire.Encode(new PageRequest([.. names.Take(TransferLimits.MaxNames)]))),
+            bytes => ControlMessageCodec.TryDecode(bytes, out PageRequest? _)
+        );
 
     [Fact]
     public void PageResponses()
     {
         PageName[] names = [new(3, 0, 5), new(0, 7, 9), new(1, 2, 3)];
         Fuzz(
-            s_garbage.Select(content => Wire.Encode(new PageResponse(
-                [true, false, true], (byte[])[.. content, .. new byte[Math.Max(0, (2 * PageName.NodeBytes) - content.Length)]]))),
-            bytes => ControlMessageCodec.TryDecode(bytes, out PageResponse? response) && response.ToResult(names) is not null);
+            s_garbage.Select(content =>
+                Wire.Encode(
+                    new PageResponse(
+                        [true, false, true],
+                        (byte[])[.. content, .. new byte[Math.Max(0, (2 * PageName.NodeBytes) - content.Length)]]
+                    )
+                )
+            ),
+            bytes => ControlMessageCodec.TryDecode(bytes, out PageResponse? response) && response.ToResult(names) is not null
+        );
     }
 
     [Fact]
-    public void Frames() => Fuzz(
-        from first in s_garbage
-        from second in s_garbage
-        from flags in Gen.Choose(0, 7)
-        select (byte[])[.. RawPeer.Frame(FrameKind.Raft, first, flags: (FrameFlags)flags), .. RawPeer.Frame(FrameKind.Forward, second, flags: (FrameFlags)flags)],
-        Parse,
-        allowedAlways: FrameHeader.MaxMessageBytes + AllowedAlways);
+    public void Frames() =>
+        Fuzz(
+            from first in s_garbage
+            from second in s_garbage
+            from flags in Gen.Choose(0, 7)
+            select (byte[])
+                [
+                    .. RawPeer.Frame(FrameKind.Raft, first, flags: (FrameFlags)flags),
+                    .. RawPeer.Frame(FrameKind.Forward, second, flags: (FrameFlags)flags),
+                ],
+            Parse,
+            allowedAlways: FrameHeader.MaxMessageBytes + AllowedAlways
+        );
 
     private static void Fuzz(Gen<byte[]> valid, Func<byte[], bool> decode, long allowedAlways = AllowedAlways)
     {
@@ -110,10 +142,11 @@ public sealed class FuzzTests
         Prop.ForAll(Wire.Corrupted(valid).ToArbitrary(), bytes => Survives(bytes, decode, allowedAlways)).Check(s_config);
         bool anyAccepted = false;
         Prop.ForAll(valid.ToArbitrary(), bytes =>
-        {
-            anyAccepted |= decode(bytes);
-            return true;
-        }).Check(Config.QuickThrowOnFailure);
+            {
+                anyAccepted |= decode(bytes);
+                return true;
+            })
+            .Check(Config.QuickThrowOnFailure);
         Assert.True(anyAccepted, "the generator produces no input that the decoder accepts");
     }
 
@@ -133,15 +166,18 @@ public sealed class FuzzTests
         while (true)
         {
             FrameParser.ParseResult found = parser.Take(out FrameHeader header, out byte[] payload);
-            if (found == FrameParser.ParseResult.Corrupt) return any;
+            if (found == FrameParser.ParseResult.Corrupt)
+                return any;
             if (found == FrameParser.ParseResult.Frame)
             {
                 any = true;
-                if (!joiner.TryAdd(header, payload, out _)) return any;
+                if (!joiner.TryAdd(header, payload, out _))
+                    return any;
                 continue;
             }
 
-            if (stream.Length == 0) return any;
+            if (stream.Length == 0)
+                return any;
             Memory<byte> room = parser.NextBuffer();
             int count = Math.Min(room.Length, stream.Length);
             stream.AsSpan(0, count).CopyTo(room.Span);

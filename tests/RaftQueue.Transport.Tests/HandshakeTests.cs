@@ -19,19 +19,20 @@ public sealed class HandshakeTests
         { "ProtocolVersion", "2", "7" },
     };
 
-    internal static Handshake Change(Handshake handshake, string setting) => setting switch
-    {
-        "ClusterId" => handshake with { ClusterId = "d" },
-        "Shards" => handshake with { Shards = 5 },
-        "Durability" => handshake with { Durability = "quorum-memory" },
-        "HeartbeatMs" => handshake with { HeartbeatMs = 60 },
-        "ElectionTimeoutMs" => handshake with { ElectionTimeoutMs = 500 },
-        "EntryFormat" => handshake with { EntryFormat = 7 },
-        "ApplyLevel" => handshake with { ApplyLevel = 7 },
-        "CheckpointFormat" => handshake with { CheckpointFormat = 7 },
-        "ProtocolVersion" => handshake with { ProtocolVersion = 7 },
-        _ => throw new ArgumentOutOfRangeException(nameof(setting)),
-    };
+    internal static Handshake Change(Handshake handshake, string setting) =>
+        setting switch
+        {
+            "ClusterId" => handshake with { ClusterId = "d" },
+            "Shards" => handshake with { Shards = 5 },
+            "Durability" => handshake with { Durability = "quorum-memory" },
+            "HeartbeatMs" => handshake with { HeartbeatMs = 60 },
+            "ElectionTimeoutMs" => handshake with { ElectionTimeoutMs = 500 },
+            "EntryFormat" => handshake with { EntryFormat = 7 },
+            "ApplyLevel" => handshake with { ApplyLevel = 7 },
+            "CheckpointFormat" => handshake with { CheckpointFormat = 7 },
+            "ProtocolVersion" => handshake with { ProtocolVersion = 7 },
+            _ => throw new ArgumentOutOfRangeException(nameof(setting)),
+        };
 
     [Theory]
     [MemberData(nameof(Differences))]
@@ -76,11 +77,16 @@ public sealed class HandshakeTests
 
     [Fact]
     public void EqualSettingsAgree() =>
-        Assert.Null(Handshake.Compare(TestNode.HandshakeOf(1, 2), TestNode.HandshakeOf(2, 1) with { Blank = true, HttpAddress = "x:1" }));
+        Assert.Null(
+            Handshake.Compare(TestNode.HandshakeOf(1, 2), TestNode.HandshakeOf(2, 1) with { Blank = true, HttpAddress = "x:1" })
+        );
 
     [Fact]
-    public void AHandshakeRoundTrips() => Prop.ForAll(Wire.Handshakes.ToArbitrary(), handshake =>
-        ControlMessageCodec.TryDecode(Wire.Encode(handshake), out Handshake? read) && read == handshake).Check(Config.QuickThrowOnFailure);
+    public void AHandshakeRoundTrips() =>
+        Prop.ForAll(Wire.Handshakes.ToArbitrary(), handshake =>
+                ControlMessageCodec.TryDecode(Wire.Encode(handshake), out Handshake? read) && read == handshake
+            )
+            .Check(Config.QuickThrowOnFailure);
 
     [Fact]
     public void AFieldOfALaterVersionIsSkipped()
@@ -98,7 +104,9 @@ public sealed class HandshakeTests
     public void TextThatIsUnsafeToLogIsRejected()
     {
         foreach (string text in new[] { "a\nb", new string('x', Handshake.MaxTextBytes + 1) })
-            Assert.False(ControlMessageCodec.TryDecode(Wire.Encode(TestNode.HandshakeOf(1, 2) with { ClusterId = text }), out Handshake? _));
+            Assert.False(
+                ControlMessageCodec.TryDecode(Wire.Encode(TestNode.HandshakeOf(1, 2) with { ClusterId = text }), out Handshake? _)
+            );
         byte[] goodbyeWithoutUtf8 = [0x92, 0x00, 0xa1, 0xff];
         Assert.False(ControlMessageCodec.TryDecode(goodbyeWithoutUtf8, out GoodbyeMessage? _));
     }

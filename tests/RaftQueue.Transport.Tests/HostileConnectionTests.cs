@@ -22,7 +22,10 @@ public sealed class HostileConnectionTests
             "garbage" => [.. Enumerable.Range(0, 500).Select(i => (byte)(i * 7))],
             "other kind" => RawPeer.Frame(FrameKind.Raft, [1]),
             "invalid hello message" => RawPeer.Frame(FrameKind.Hello, [1, 2, 3]),
-            "too long" => RawPeer.Frame(FrameKind.Hello, new byte[FrameHeader.MaxPayloadBytesBeforeHandshake + 1]).AsSpan(0, FrameHeader.Size).ToArray(),
+            "too long" => RawPeer
+                .Frame(FrameKind.Hello, new byte[FrameHeader.MaxPayloadBytesBeforeHandshake + 1])
+                .AsSpan(0, FrameHeader.Size)
+                .ToArray(),
             "absurd length" => FrameWithHugeLength(),
             _ => FrameWithFlippedBit(),
         };
@@ -63,15 +66,17 @@ public sealed class HostileConnectionTests
         one.Network.UpdatePeers([two.Address]);
         one.Network.Start(one.Handler);
         using RawPeer raw = await RawPeer.HandshakenAsync(one, 2);
-        await raw.WriteAsync(what switch
-        {
-            "garbage" => [.. Enumerable.Range(0, 500).Select(i => (byte)(i * 7))],
-            "absurd length" => FrameWithHugeLength(),
-            "bad checksum" => FrameWithFlippedBit(),
-            "another sender" => RawPeer.Frame(FrameKind.Raft, [1], sender: 201, target: 100),
-            "a second hello" => RawPeer.Frame(FrameKind.Hello, [1], sender: 200, target: 100),
-            _ => RawPeer.Frame(FrameKind.Raft, [1], 200, 100, FrameFlags.Continues),
-        });
+        await raw.WriteAsync(
+            what switch
+            {
+                "garbage" => [.. Enumerable.Range(0, 500).Select(i => (byte)(i * 7))],
+                "absurd length" => FrameWithHugeLength(),
+                "bad checksum" => FrameWithFlippedBit(),
+                "another sender" => RawPeer.Frame(FrameKind.Raft, [1], sender: 201, target: 100),
+                "a second hello" => RawPeer.Frame(FrameKind.Hello, [1], sender: 200, target: 100),
+                _ => RawPeer.Frame(FrameKind.Raft, [1], 200, 100, FrameFlags.Continues),
+            }
+        );
         await raw.UntilClosedAsync();
         await one.Handler.UntilAsync("disconnected");
         Assert.Equal("connected disconnected", string.Join(" ", one.Handler.Events.Select(item => item.What)));
@@ -105,10 +110,12 @@ public sealed class HostileConnectionTests
         await using var one = new TestNode(1);
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
-        using (RawPeer garbage = await listener.AcceptAsync()) await garbage.WriteAsync(new byte[1_000]);
+        using (RawPeer garbage = await listener.AcceptAsync())
+            await garbage.WriteAsync(new byte[1_000]);
         using (RawPeer oversized = await listener.AcceptAsync())
             await oversized.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, new byte[100_000]));
-        using (RawPeer malformed = await listener.AcceptAsync()) await malformed.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, [1]));
+        using (RawPeer malformed = await listener.AcceptAsync())
+            await malformed.WriteAsync(RawPeer.Frame(FrameKind.HelloReply, [1]));
         using RawPeer agreeing = await listener.AcceptAsync();
         await agreeing.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("connected");
@@ -135,7 +142,8 @@ public sealed class HostileConnectionTests
         using RawPeer unresponsive = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
         // Send more than the kernel's buffers can hold.
-        for (int i = 0; i < 30; i++) one.Network.Send(new NodeId(2), FrameKind.Raft, default, urgent: false, new byte[1_000_000]);
+        for (int i = 0; i < 30; i++)
+            one.Network.Send(new NodeId(2), FrameKind.Raft, default, urgent: false, new byte[1_000_000]);
         await one.Handler.UntilAsync("disconnected");
     }
 
@@ -147,14 +155,21 @@ public sealed class HostileConnectionTests
         one.Network.UpdatePeers([two.Address]);
         one.Network.Start(one.Handler);
         var idle = new List<RawPeer>();
-        for (int i = 0; i < 64; i++) idle.Add(await RawPeer.DialAsync(one));
+        for (int i = 0; i < 64; i++)
+            idle.Add(await RawPeer.DialAsync(one));
         using RawPeer tooMany = await RawPeer.DialAsync(one);
         await tooMany.UntilClosedAsync();
         await one.Handler.UntilAsync("refused");
-        Assert.EndsWith("the limit of 64 inbound connections has been reached", one.Handler.Events.Single().Text, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "the limit of 64 inbound connections has been reached",
+            one.Handler.Events.Single().Text,
+            StringComparison.Ordinal
+        );
         Assert.Equal(64, one.Network.InboundConnections);
-        foreach (RawPeer peer in idle) peer.Dispose();
-        while (one.Network.InboundConnections > 0) await Task.Delay(10);
+        foreach (RawPeer peer in idle)
+            peer.Dispose();
+        while (one.Network.InboundConnections > 0)
+            await Task.Delay(10);
         using RawPeer next = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
     }
@@ -173,7 +188,8 @@ public sealed class HostileConnectionTests
         // The kernel's buffers hold a few MiB. While they fill, the queue may be full only temporarily.
         for (int refusals = 0; refusals < 50; refusals++)
         {
-            while (one.Send(two, bulk)) accepted++;
+            while (one.Send(two, bulk))
+                accepted++;
             await Task.Delay(2);
         }
 
@@ -181,9 +197,11 @@ public sealed class HostileConnectionTests
         Assert.InRange(acceptedBytes, 31L << 20, 64L << 20);
         Assert.True(one.Send(two, [42], urgent: true));
         int bulkBefore = 0;
-        while ((await slow.ReadAsync())!.Value.Payload is { Length: > 1 }) bulkBefore++;
+        while ((await slow.ReadAsync())!.Value.Payload is { Length: > 1 })
+            bulkBefore++;
         Assert.True(bulkBefore < accepted, $"the urgent message arrived after all {accepted} bulk messages");
-        for (int i = bulkBefore; i < accepted; i++) Assert.Equal(bulk.Length, (await slow.ReadAsync())!.Value.Payload.Length);
+        for (int i = bulkBefore; i < accepted; i++)
+            Assert.Equal(bulk.Length, (await slow.ReadAsync())!.Value.Payload.Length);
         Assert.True(one.Send(two, bulk));
     }
 
@@ -198,11 +216,15 @@ public sealed class HostileConnectionTests
         await one.Handler.UntilAsync("connected");
         int accepted = 0;
         // The message length does not divide any kernel buffer size, so some messages are sent partially.
-        while (one.Send(two, Numbered(accepted))) accepted++;
+        while (one.Send(two, Numbered(accepted)))
+            accepted++;
         Assert.True(accepted * 9_001L > 32L << 20, $"{accepted} messages");
         for (int i = 0; i < accepted; i++)
         {
-            Assert.True((await slow.ReadAsync())!.Value.Payload.AsSpan().SequenceEqual(Numbered(i)), $"message {i} of {accepted}");
+            Assert.True(
+                (await slow.ReadAsync())!.Value.Payload.AsSpan().SequenceEqual(Numbered(i)),
+                $"message {i} of {accepted}"
+            );
         }
     }
 

@@ -9,16 +9,19 @@ namespace RaftQueue.Transport.Tests;
 public sealed class MessageCodecTests
 {
     [Fact]
-    public void MessagesRoundTrip() => Prop.ForAll(Wire.Messages.ArrayOf().ToArbitrary(), messages =>
-    {
-        byte[] payload = Encode(messages);
-        Assert.Equal(4 + messages.Sum(MessageCodec.EncodedBytes), payload.Length);
-        var read = new List<Message> { new() };
-        Assert.True(MessageCodec.TryDecode(payload, read));
-        Assert.Equal(messages.Length, read.Count - 1);
-        for (int i = 0; i < messages.Length; i++) Same(messages[i], read[i + 1]);
-        return true;
-    }).Check(Config.QuickThrowOnFailure);
+    public void MessagesRoundTrip() =>
+        Prop.ForAll(Wire.Messages.ArrayOf().ToArbitrary(), messages =>
+            {
+                byte[] payload = Encode(messages);
+                Assert.Equal(4 + messages.Sum(MessageCodec.EncodedBytes), payload.Length);
+                var read = new List<Message> { new() };
+                Assert.True(MessageCodec.TryDecode(payload, read));
+                Assert.Equal(messages.Length, read.Count - 1);
+                for (int i = 0; i < messages.Length; i++)
+                    Same(messages[i], read[i + 1]);
+                return true;
+            })
+            .Check(Config.QuickThrowOnFailure);
 
     [Fact]
     public void EntriesAreSlicesOfThePayload()
@@ -26,7 +29,9 @@ public sealed class MessageCodecTests
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         var read = new List<Message>();
         Assert.True(MessageCodec.TryDecode(payload, read));
-        Assert.True(System.Runtime.InteropServices.MemoryMarshal.TryGetArray(read[0].Entries[0].Bytes, out ArraySegment<byte> slice));
+        Assert.True(
+            System.Runtime.InteropServices.MemoryMarshal.TryGetArray(read[0].Entries[0].Bytes, out ArraySegment<byte> slice)
+        );
         Assert.Same(payload, slice.Array);
     }
 
@@ -51,15 +56,19 @@ public sealed class MessageCodecTests
         Assert.False(Decodes(Append(new LogIndex(4), six)));
         Assert.False(Decodes(Append(new LogIndex(long.MaxValue), six)));
         Assert.False(Decodes(Append(new LogIndex(5), Wire.Entry(new ShardId(3), new LogIndex(6), 10))));
-        Assert.False(Decodes(new Message
-        {
-            Kind = MessageKind.Heartbeat,
-            Shard = new ShardId(2),
-            From = new NodeId(1),
-            To = new NodeId(2),
-            Index = new LogIndex(5),
-            Entries = [six],
-        }));
+        Assert.False(
+            Decodes(
+                new Message
+                {
+                    Kind = MessageKind.Heartbeat,
+                    Shard = new ShardId(2),
+                    From = new NodeId(1),
+                    To = new NodeId(2),
+                    Index = new LogIndex(5),
+                    Entries = [six],
+                }
+            )
+        );
     }
 
     [Fact]
@@ -87,7 +96,15 @@ public sealed class MessageCodecTests
     [InlineData(750L, 751)]
     public void TheApplyStallDurationIsEncodedInTheHintField(long? stuckMs, long onTheWire)
     {
-        byte[] payload = Encode([new Message { Kind = MessageKind.HeartbeatReply, From = new NodeId(2), To = new NodeId(1), ApplyStuckMs = stuckMs }]);
+        byte[] payload = Encode([
+            new Message
+            {
+                Kind = MessageKind.HeartbeatReply,
+                From = new NodeId(2),
+                To = new NodeId(1),
+                ApplyStuckMs = stuckMs,
+            },
+        ]);
         Assert.Equal(onTheWire, System.Buffers.Binary.BinaryPrimitives.ReadInt64LittleEndian(payload.AsSpan(4 + 48)));
         var read = new List<Message>();
         Assert.True(MessageCodec.TryDecode(payload, read));
@@ -121,26 +138,40 @@ public sealed class MessageCodecTests
 
     private static bool Decodes(Message message) => MessageCodec.TryDecode(Encode([message]), []);
 
-    private static Message Append(LogIndex previous, params LogEntry[] entries) => new()
-    {
-        Kind = MessageKind.Append,
-        Shard = new ShardId(2),
-        From = new NodeId(1),
-        To = new NodeId(2),
-        Term = new Term(3),
-        Index = previous,
-        Entries = entries,
-    };
+    private static Message Append(LogIndex previous, params LogEntry[] entries) =>
+        new()
+        {
+            Kind = MessageKind.Append,
+            Shard = new ShardId(2),
+            From = new NodeId(1),
+            To = new NodeId(2),
+            Term = new Term(3),
+            Index = previous,
+            Entries = entries,
+        };
 
     private static void Same(Message expected, Message actual)
     {
         Assert.Equal(
             (expected.Kind, expected.Shard, expected.From, expected.To, expected.Term, expected.Index, expected.LogTerm),
-            (actual.Kind, actual.Shard, actual.From, actual.To, actual.Term, actual.Index, actual.LogTerm));
+            (actual.Kind, actual.Shard, actual.From, actual.To, actual.Term, actual.Index, actual.LogTerm)
+        );
         Assert.Equal(
-            (expected.Commit, expected.Reject, expected.HintIndex, expected.HintTerm, expected.Force, expected.Context, expected.WallUnixMs),
-            (actual.Commit, actual.Reject, actual.HintIndex, actual.HintTerm, actual.Force, actual.Context, actual.WallUnixMs));
+            (
+                expected.Commit,
+                expected.Reject,
+                expected.HintIndex,
+                expected.HintTerm,
+                expected.Force,
+                expected.Context,
+                expected.WallUnixMs
+            ),
+            (actual.Commit, actual.Reject, actual.HintIndex, actual.HintTerm, actual.Force, actual.Context, actual.WallUnixMs)
+        );
         Assert.Equal(expected.ApplyStuckMs, actual.ApplyStuckMs);
-        Assert.Equal(expected.Entries.Select(entry => entry.Bytes.ToArray()), actual.Entries.Select(entry => entry.Bytes.ToArray()));
+        Assert.Equal(
+            expected.Entries.Select(entry => entry.Bytes.ToArray()),
+            actual.Entries.Select(entry => entry.Bytes.ToArray())
+        );
     }
 }

@@ -32,14 +32,16 @@ internal sealed class PageSource(int pages) : ITransferSource
     public static byte[] ContentOf(in PageName name)
     {
         byte[] content = new byte[name.ContentBytes];
-        for (int i = 0; i + 8 <= content.Length; i += 8) BitConverter.TryWriteBytes(content.AsSpan(i), name.Hash + (ulong)i);
+        for (int i = 0; i + 8 <= content.Length; i += 8)
+            BitConverter.TryWriteBytes(content.AsSpan(i), name.Hash + (ulong)i);
         return content;
     }
 
     ITransferReader? ITransferSource.Open(ShardId shard, LogIndex atLeast)
     {
         LastRequest = (shard, atLeast);
-        if (HasNoCheckpoint) return null;
+        if (HasNoCheckpoint)
+            return null;
         Opened++;
         Interlocked.Increment(ref _open);
         return new Reader(this);
@@ -55,11 +57,13 @@ internal sealed class PageSource(int pages) : ITransferSource
         public bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written)
         {
             written = 0;
-            if (++_requests > source.GoneAfter) return false;
+            if (++_requests > source.GoneAfter)
+                return false;
             for (int i = 0; i < names.Length; i++)
             {
                 found[i] = names[i].Level > 0 || names[i].Number <= _pages;
-                if (!found[i]) continue;
+                if (!found[i])
+                    continue;
                 ContentOf(names[i]).CopyTo(contents[written..]);
                 written += names[i].ContentBytes;
             }

@@ -31,7 +31,8 @@ public sealed class PeerTlsTests : IDisposable
         await one.UntilConnectedAsync(two);
         await two.UntilConnectedAsync(one);
         byte[][] sent = [.. new[] { 0, 1, 100, 60_000, 3_000_000, 5 }.Select(RandomNumberGenerator.GetBytes)];
-        foreach (byte[] payload in sent) Assert.True(one.Send(two, payload));
+        foreach (byte[] payload in sent)
+            Assert.True(one.Send(two, payload));
         Assert.True(two.Send(one, [9], urgent: true));
         await two.Handler.UntilAsync("received", sent.Length);
         await one.Handler.UntilAsync("received");
@@ -48,19 +49,25 @@ public sealed class PeerTlsTests : IDisposable
     public async Task AnInvalidCertificatePreventsTheConnectionAndIsReported(string certificate)
     {
         await using TestNode one = Node(1, Of(_authority));
-        await using TestNode two = Node(2, certificate switch
-        {
-            "none" => null,
-            "for another host" => Of(_authority, IPAddress.Parse("127.0.0.9")),
-            _ => Of(_other),
-        });
+        await using TestNode two = Node(
+            2,
+            certificate switch
+            {
+                "none" => null,
+                "for another host" => Of(_authority, IPAddress.Parse("127.0.0.9")),
+                _ => Of(_other),
+            }
+        );
         one.Start(two);
         // a certificate for another host would still allow dialing out
-        if (certificate != "for another host") two.Start(one);
-        else two.Network.Start(two.Handler);
+        if (certificate != "for another host")
+            two.Start(one);
+        else
+            two.Network.Start(two.Handler);
         await one.Handler.UntilAsync("refused");
         Assert.Contains("PeerTls", one.Handler.Events.First(item => item.What == "refused").Text, StringComparison.Ordinal);
-        if (certificate != "for another host") await two.Handler.UntilAsync("refused");
+        if (certificate != "for another host")
+            await two.Handler.UntilAsync("refused");
         Assert.DoesNotContain(one.Handler.Events.Concat(two.Handler.Events), item => item.What == "connected");
     }
 
@@ -75,7 +82,8 @@ public sealed class PeerTlsTests : IDisposable
         await one.Handler.UntilAsync("refused");
         await three.Handler.UntilAsync("refused");
         Assert.All(one.Handler.Events.Concat(three.Handler.Events), item =>
-            Assert.Equal("node 2 presented a certificate that is not valid for its address 127.0.0.2:1 (see PeerTls)", item.Text));
+            Assert.Equal("node 2 presented a certificate that is not valid for its address 127.0.0.2:1 (see PeerTls)", item.Text)
+        );
     }
 
     /// <summary>
@@ -102,11 +110,14 @@ public sealed class PeerTlsTests : IDisposable
         one.Start();
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, one.Network.LocalEndPoint.Port);
-        using var stream = new System.Net.Security.SslStream(new NetworkStream(socket), false, (_, shown, _, _) => shown is not null);
+        using var stream = new System.Net.Security.SslStream(new NetworkStream(socket), false, (_, shown, _, _) =>
+            shown is not null
+        );
         await stream.AuthenticateAsClientAsync("127.0.0.1"); // in TLS 1.3, the server validates the client afterwards
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
-            if (await stream.ReadAsync(new byte[1]) == 0) throw new IOException("closed");
+            if (await stream.ReadAsync(new byte[1]) == 0)
+                throw new IOException("closed");
         });
         await one.Handler.UntilAsync("refused");
     }
@@ -116,13 +127,23 @@ public sealed class PeerTlsTests : IDisposable
     {
         Assert.Null(Of(_authority).FindValidationError());
         Assert.NotNull(new PeerTls(Leaf(_other, IPAddress.Loopback), [], [_authority]).FindValidationError());
-        Assert.NotNull(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1"), [], [_authority]).FindValidationError());
-        Assert.Null(new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"), [], [_authority]).FindValidationError());
+        Assert.NotNull(
+            new PeerTls(Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1"), [], [_authority]).FindValidationError()
+        );
+        Assert.Null(
+            new PeerTls(
+                Leaf(_authority, IPAddress.Loopback, "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"),
+                [],
+                [_authority]
+            ).FindValidationError()
+        );
     }
 
-    private static TestNode Node(int id, PeerTls? tls) => new(id, options: options => options with { Tls = tls is null ? null : () => tls });
+    private static TestNode Node(int id, PeerTls? tls) =>
+        new(id, options: options => options with { Tls = tls is null ? null : () => tls });
 
-    private PeerTls Of(X509Certificate2 authority, IPAddress? host = null) => new(Leaf(authority, host ?? IPAddress.Loopback), [], [authority]);
+    private PeerTls Of(X509Certificate2 authority, IPAddress? host = null) =>
+        new(Leaf(authority, host ?? IPAddress.Loopback), [], [authority]);
 
     private X509Certificate2 Authority()
     {
@@ -137,8 +158,16 @@ public sealed class PeerTlsTests : IDisposable
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(host);
         request.CertificateExtensions.Add(names.Build());
-        if (purposes.Length > 0) request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. purposes.Select(purpose => new Oid(purpose))], false));
-        using X509Certificate2 signed = request.Create(authority, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddHours(1), RandomNumberGenerator.GetBytes(8));
+        if (purposes.Length > 0)
+            request.CertificateExtensions.Add(
+                new X509EnhancedKeyUsageExtension([.. purposes.Select(purpose => new Oid(purpose))], false)
+            );
+        using X509Certificate2 signed = request.Create(
+            authority,
+            DateTimeOffset.UtcNow.AddHours(-1),
+            DateTimeOffset.UtcNow.AddHours(1),
+            RandomNumberGenerator.GetBytes(8)
+        );
         using X509Certificate2 withKey = signed.CopyWithPrivateKey(_key);
         return X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null);
     }

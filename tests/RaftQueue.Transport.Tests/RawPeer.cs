@@ -33,17 +33,27 @@ internal sealed class RawPeer : IDisposable
     }
 
     public static async Task<RawPeer> HandshakenAsync(
-        TestNode node, int self, bool insists = false, ConnectionPurpose purpose = ConnectionPurpose.Peer)
+        TestNode node,
+        int self,
+        bool insists = false,
+        ConnectionPurpose purpose = ConnectionPurpose.Peer
+    )
     {
         RawPeer peer = await DialAsync(node, self);
         await peer.HelloAsync(TestNode.HandshakeOf(self, node.Id.Value), insists, purpose);
-        (FrameHeader header, _) = await peer.ReadAsync() ?? throw new InvalidOperationException("The connection was closed before the hello reply.");
+        (FrameHeader header, _) = await peer.ReadAsync()
+            ?? throw new InvalidOperationException("The connection was closed before the hello reply.");
         Assert.Equal(FrameKind.HelloReply, header.Kind);
         return peer;
     }
 
     public static byte[] Frame(
-        FrameKind kind, ReadOnlySpan<byte> payload, ulong sender = 0, ulong target = 0, FrameFlags flags = FrameFlags.None)
+        FrameKind kind,
+        ReadOnlySpan<byte> payload,
+        ulong sender = 0,
+        ulong target = 0,
+        FrameFlags flags = FrameFlags.None
+    )
     {
         byte[] frame = new byte[FrameHeader.Size + payload.Length];
         payload.CopyTo(frame.AsSpan(FrameHeader.Size));
@@ -66,7 +76,8 @@ internal sealed class RawPeer : IDisposable
     /// <summary>Waits for the other side's hello, which proves that it has registered its dial as in progress.</summary>
     public async Task ExpectHelloAsync()
     {
-        (FrameHeader header, _) = await ReadAsync() ?? throw new InvalidOperationException("The connection was closed before the hello.");
+        (FrameHeader header, _) = await ReadAsync()
+            ?? throw new InvalidOperationException("The connection was closed before the hello.");
         Assert.Equal(FrameKind.Hello, header.Kind);
     }
 
@@ -91,7 +102,8 @@ internal sealed class RawPeer : IDisposable
 
     public async Task WriteAsync(byte[] bytes)
     {
-        for (int sent = 0; sent < bytes.Length;) sent += await _socket.SendAsync(bytes.AsMemory(sent));
+        for (int sent = 0; sent < bytes.Length; )
+            sent += await _socket.SendAsync(bytes.AsMemory(sent));
     }
 
     /// <summary>Returns the next frame, or null if the other side has closed the connection.</summary>
@@ -104,7 +116,8 @@ internal sealed class RawPeer : IDisposable
             Assert.NotEqual(FrameParser.ParseResult.Corrupt, found);
             if (found == FrameParser.ParseResult.Frame)
             {
-                if (!_handshakeComplete) _parser.CompleteHandshake();
+                if (!_handshakeComplete)
+                    _parser.CompleteHandshake();
                 _handshakeComplete = true;
                 return (header, payload);
             }
@@ -112,16 +125,22 @@ internal sealed class RawPeer : IDisposable
             int count;
             try
             {
-                count = await _socket.ReceiveAsync(_greetingBytesRead < _greeting.Length ? _greeting.AsMemory(_greetingBytesRead) : _parser.NextBuffer(), limit.Token);
+                count = await _socket.ReceiveAsync(
+                    _greetingBytesRead < _greeting.Length ? _greeting.AsMemory(_greetingBytesRead) : _parser.NextBuffer(),
+                    limit.Token
+                );
             }
             catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionReset)
             {
                 return null;
             }
 
-            if (count == 0) return null;
-            if (_greetingBytesRead < _greeting.Length) _greetingBytesRead += count;
-            else _parser.Advance(count);
+            if (count == 0)
+                return null;
+            if (_greetingBytesRead < _greeting.Length)
+                _greetingBytesRead += count;
+            else
+                _parser.Advance(count);
         }
     }
 

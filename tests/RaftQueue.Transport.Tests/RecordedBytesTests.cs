@@ -33,8 +33,7 @@ public sealed class RecordedBytesTests
         + "a0cdffff";
 
     [Fact]
-    public void HandshakeKeepsItsBytes() =>
-        AssertBytes(s_handshakeHex, s_handshake);
+    public void HandshakeKeepsItsBytes() => AssertBytes(s_handshakeHex, s_handshake);
 
     [Fact]
     public void HelloKeepsItsBytes()

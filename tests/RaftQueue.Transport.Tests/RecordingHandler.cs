@@ -17,20 +17,22 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     /// <summary>Gets the first ordering violation, or null if there was none.</summary>
     public string? Violation { get; private set; }
 
-    public BootstrapResponse BootstrapReply { get; set; } = new()
-    {
-        Incarnation = new Incarnation(1),
-        ClusterId = "c",
-        Shards = 1,
-        MembersDigest = 7,
-        BlankShards = [true],
-    };
+    public BootstrapResponse BootstrapReply { get; set; } =
+        new()
+        {
+            Incarnation = new Incarnation(1),
+            ClusterId = "c",
+            Shards = 1,
+            MembersDigest = 7,
+            BlankShards = [true],
+        };
 
     public List<Event> Events
     {
         get
         {
-            lock (_lock) return [.. _events];
+            lock (_lock)
+                return [.. _events];
         }
     }
 
@@ -38,23 +40,28 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     public bool IsConnected(NodeId peer)
     {
-        lock (_lock) return _connected.GetValueOrDefault(peer);
+        lock (_lock)
+            return _connected.GetValueOrDefault(peer);
     }
 
-    public void Connected(NodeId peer, Handshake theirs) => Add(new Event("connected", peer, theirs.Incarnation.ToString(), null, []), connects: true);
+    public void Connected(NodeId peer, Handshake theirs) =>
+        Add(new Event("connected", peer, theirs.Incarnation.ToString(), null, []), connects: true);
 
     public void Disconnected(NodeId peer, bool orderly) =>
         Add(new Event("disconnected", peer, orderly ? "orderly" : "broken", null, []), connects: false);
 
     public void Refused(NodeId? peer, string reason) => Add(new Event("refused", peer, reason, null, []), connects: null);
 
-    public void UnknownPeerDialed(Handshake theirs) => Add(new Event("called", theirs.Node, theirs.PeerAddress, null, []), connects: null);
+    public void UnknownPeerDialed(Handshake theirs) =>
+        Add(new Event("called", theirs.Node, theirs.PeerAddress, null, []), connects: null);
 
-    public void AlreadyRunning(NodeId node, string reason) => Add(new Event("runs already", node, reason, null, []), connects: null);
+    public void AlreadyRunning(NodeId node, string reason) =>
+        Add(new Event("runs already", node, reason, null, []), connects: null);
 
     public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
     {
-        if (!IsConnected(peer)) Violation ??= "received while not connected";
+        if (!IsConnected(peer))
+            Violation ??= "received while not connected";
         Add(new Event("received", peer, $"shard {shard}", kind, payload.ToArray()), connects: null);
     }
 
@@ -73,12 +80,16 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
             Task changed;
             lock (_lock)
             {
-                if (predicate(_events)) return;
+                if (predicate(_events))
+                    return;
                 changed = _changed.Task;
             }
 
             if (await Task.WhenAny(changed, limit) == limit)
-                Assert.Fail("Timed out; last events:\n" + string.Join('\n', Events.TakeLast(20).Select(item => $"{item.What} {item.Peer} {item.Text}")));
+                Assert.Fail(
+                    "Timed out; last events:\n"
+                        + string.Join('\n', Events.TakeLast(20).Select(item => $"{item.What} {item.Peer} {item.Text}"))
+                );
         }
     }
 
@@ -89,12 +100,14 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     private void Add(Event item, bool? connects)
     {
         bool ofPeer = item.Peer is not null && item.What is not ("refused" or "called" or "runs already");
-        if (ofPeer && _inside.AddOrUpdate(item.Peer!.Value, 1, (_, inside) => inside + 1) != 1) Violation ??= "calls for one peer overlap";
+        if (ofPeer && _inside.AddOrUpdate(item.Peer!.Value, 1, (_, inside) => inside + 1) != 1)
+            Violation ??= "calls for one peer overlap";
         lock (_lock)
         {
             if (connects is { } now)
             {
-                if (_connected.GetValueOrDefault(item.Peer!.Value) == now) Violation ??= $"{item.What} twice";
+                if (_connected.GetValueOrDefault(item.Peer!.Value) == now)
+                    Violation ??= $"{item.What} twice";
                 _connected[item.Peer!.Value] = now;
             }
 
@@ -103,6 +116,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
             _changed = New();
         }
 
-        if (ofPeer) _inside.AddOrUpdate(item.Peer!.Value, 0, (_, inside) => inside - 1);
+        if (ofPeer)
+            _inside.AddOrUpdate(item.Peer!.Value, 0, (_, inside) => inside - 1);
     }
 }

@@ -14,12 +14,33 @@ public sealed class TcpPeerNetworkTests
         await one.UntilConnectedAsync(two);
         await two.UntilConnectedAsync(one);
         var random = new Random(1);
-        byte[][] sent = [.. new[] { 0, 1, 100, 60_000, 70_000, FrameHeader.MaxPayloadBytes, FrameHeader.MaxPayloadBytes + 1, 3_000_000, FrameHeader.MaxMessageBytes, 5 }
-            .Select(size => { byte[] bytes = new byte[size]; random.NextBytes(bytes); return bytes; })];
-        foreach (byte[] payload in sent) Assert.True(one.Send(two, payload));
+        byte[][] sent =
+        [
+            .. new[]
+            {
+                0,
+                1,
+                100,
+                60_000,
+                70_000,
+                FrameHeader.MaxPayloadBytes,
+                FrameHeader.MaxPayloadBytes + 1,
+                3_000_000,
+                FrameHeader.MaxMessageBytes,
+                5,
+            }.Select(size =>
+            {
+                byte[] bytes = new byte[size];
+                random.NextBytes(bytes);
+                return bytes;
+            }),
+        ];
+        foreach (byte[] payload in sent)
+            Assert.True(one.Send(two, payload));
         await two.Handler.UntilAsync("received", sent.Length);
         byte[][] got = [.. two.Handler.Events.Where(item => item.What == "received").Select(item => item.Payload)];
-        for (int i = 0; i < sent.Length; i++) Assert.True(sent[i].AsSpan().SequenceEqual(got[i]), $"message {i}");
+        for (int i = 0; i < sent.Length; i++)
+            Assert.True(sent[i].AsSpan().SequenceEqual(got[i]), $"message {i}");
         Assert.All(two.Handler.Events.Where(item => item.What == "received"), item => Assert.Equal("shard 3", item.Text));
         Assert.False(one.Send(two, new byte[FrameHeader.MaxMessageBytes + 1]));
         Assert.True(two.Send(one, [9], urgent: true, FrameKind.Forward));
@@ -86,7 +107,9 @@ public sealed class TcpPeerNetworkTests
         await one.UntilConnectedAsync(three);
         await one.Handler.UntilAsync("disconnected");
         await two.Handler.UntilAsync("disconnected");
-        Assert.All(new[] { one, two }, node => Assert.Equal("orderly", node.Handler.Events.First(item => item.What == "disconnected").Text));
+        Assert.All(new[] { one, two }, node =>
+            Assert.Equal("orderly", node.Handler.Events.First(item => item.What == "disconnected").Text)
+        );
         Assert.False(one.Send(two, [1]));
         // A message sent while both nodes are dialing may be lost with the abandoned connection, so keep sending.
         await three.Handler.UntilAsync(events => one.Send(three, [1]) && events.Any(item => item.What == "received"));
@@ -124,7 +147,10 @@ public sealed class TcpPeerNetworkTests
         Assert.Equal(FrameKind.BootstrapResponse, got.Kind);
         Assert.True(BootstrapResponse.TryDecode(got.Payload, out BootstrapResponse? response));
         Assert.Equal([true, false, true], response.BlankShards);
-        Assert.Equal((new Incarnation(200), "c", 3, 99UL), (response.Incarnation, response.ClusterId, response.Shards, response.MembersDigest));
+        Assert.Equal(
+            (new Incarnation(200), "c", 3, 99UL),
+            (response.Incarnation, response.ClusterId, response.Shards, response.MembersDigest)
+        );
         Assert.False(response.IsBlank);
     }
 
@@ -175,7 +201,14 @@ public sealed class TcpPeerNetworkTests
     {
         var bugs = new System.Collections.Concurrent.BlockingCollection<Exception>();
         await using var one = new TestNode(1);
-        var two = new TcpPeerNetwork(new TransportOptions { Self = new NodeId(2), ListenAddress = "127.0.0.1:0", OnBug = bugs.Add });
+        var two = new TcpPeerNetwork(
+            new TransportOptions
+            {
+                Self = new NodeId(2),
+                ListenAddress = "127.0.0.1:0",
+                OnBug = bugs.Add,
+            }
+        );
         one.Network.UpdatePeers([new PeerAddress(new NodeId(2), two.LocalEndPoint.ToString())]);
         one.Network.Start(one.Handler);
         two.UpdatePeers([one.Address]);
@@ -219,7 +252,8 @@ public sealed class TcpPeerNetworkTests
         one.Network.Start(echo);
         two.Start(one);
         await two.UntilConnectedAsync(one);
-        for (int i = 0; i < 100; i++) Assert.True(two.Send(one, [(byte)i]));
+        for (int i = 0; i < 100; i++)
+            Assert.True(two.Send(one, [(byte)i]));
         await two.Handler.UntilAsync("received", 101);
     }
 
@@ -252,25 +286,15 @@ public sealed class TcpPeerNetworkTests
 
     private sealed class ThrowingHandler : IPeerHandler
     {
-        public void Connected(NodeId peer, Handshake theirs)
-        {
-        }
+        public void Connected(NodeId peer, Handshake theirs) { }
 
-        public void Disconnected(NodeId peer, bool orderly)
-        {
-        }
+        public void Disconnected(NodeId peer, bool orderly) { }
 
-        public void Refused(NodeId? peer, string reason)
-        {
-        }
+        public void Refused(NodeId? peer, string reason) { }
 
-        public void UnknownPeerDialed(Handshake theirs)
-        {
-        }
+        public void UnknownPeerDialed(Handshake theirs) { }
 
-        public void AlreadyRunning(NodeId node, string reason)
-        {
-        }
+        public void AlreadyRunning(NodeId node, string reason) { }
 
         public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload) =>
             throw new InvalidOperationException("a bug");

@@ -12,23 +12,32 @@ internal sealed class TestNode : IAsyncDisposable
     private const int TimeoutMs = 30_000;
     private readonly ConcurrentQueue<Exception> _bugs = new();
 
-    public TestNode(int id, Func<Handshake, Handshake>? change = null, Func<TransportOptions, TransportOptions>? options = null, int port = 0)
+    public TestNode(
+        int id,
+        Func<Handshake, Handshake>? change = null,
+        Func<TransportOptions, TransportOptions>? options = null,
+        int port = 0
+    )
     {
         Id = new NodeId(id);
         change ??= same => same;
         options ??= same => same;
-        Network = new TcpPeerNetwork(options(new TransportOptions
-        {
-            Self = Id,
-            ListenAddress = $"127.0.0.1:{port}",
-            OnBug = _bugs.Enqueue,
-            ConnectTimeoutMs = TimeoutMs,
-            HandshakeTimeoutMs = TimeoutMs,
-            PingTimeoutMs = TimeoutMs,
-            TransferIdleMs = TimeoutMs,
-            CloseTimeoutMs = TimeoutMs,
-            UnacknowledgedMs = TimeoutMs,
-        }));
+        Network = new TcpPeerNetwork(
+            options(
+                new TransportOptions
+                {
+                    Self = Id,
+                    ListenAddress = $"127.0.0.1:{port}",
+                    OnBug = _bugs.Enqueue,
+                    ConnectTimeoutMs = TimeoutMs,
+                    HandshakeTimeoutMs = TimeoutMs,
+                    PingTimeoutMs = TimeoutMs,
+                    TransferIdleMs = TimeoutMs,
+                    CloseTimeoutMs = TimeoutMs,
+                    UnacknowledgedMs = TimeoutMs,
+                }
+            )
+        );
         Handler = new RecordingHandler(target => change(HandshakeOf(id, target.Value)));
     }
 
@@ -40,19 +49,20 @@ internal sealed class TestNode : IAsyncDisposable
 
     public PeerAddress Address => new(Id, Network.LocalEndPoint.ToString());
 
-    public static Handshake HandshakeOf(int node, int target, ulong? incarnation = null) => new()
-    {
-        ClusterId = "c",
-        Shards = 4,
-        Durability = "quorum-fsync",
-        HeartbeatMs = 50,
-        ElectionTimeoutMs = 300,
-        Node = new NodeId(node),
-        Incarnation = new Incarnation(incarnation ?? (ulong)node * 100),
-        Target = new NodeId(target),
-        HttpAddress = $"node{node}:80",
-        PeerAddress = $"node{node}:81",
-    };
+    public static Handshake HandshakeOf(int node, int target, ulong? incarnation = null) =>
+        new()
+        {
+            ClusterId = "c",
+            Shards = 4,
+            Durability = "quorum-fsync",
+            HeartbeatMs = 50,
+            ElectionTimeoutMs = 300,
+            Node = new NodeId(node),
+            Incarnation = new Incarnation(incarnation ?? (ulong)node * 100),
+            Target = new NodeId(target),
+            HttpAddress = $"node{node}:80",
+            PeerAddress = $"node{node}:81",
+        };
 
     /// <summary>Sets <paramref name="nodes"/> as the peers and starts the network.</summary>
     public void Start(params TestNode[] nodes)

@@ -26,7 +26,8 @@ public sealed class TransferTests
                 while (next <= 5_010 && stream.Outstanding < TransferLimits.MaxOutstanding)
                 {
                     PageName[] names = new PageName[1 + (next % TransferLimits.MaxNames)];
-                    for (int i = 0; i < names.Length; i++) names[i] = next % 7 == 3 ? new PageName(1, next, next++) : PageSource.Page(next++);
+                    for (int i = 0; i < names.Length; i++)
+                        names[i] = next % 7 == 3 ? new PageName(1, next, next++) : PageSource.Page(next++);
                     Assert.Null(await stream.RequestAsync(names, CancellationToken.None));
                 }
 
@@ -49,7 +50,8 @@ public sealed class TransferTests
         await using ITransferStream stream = await OpenAsync(one, two, default);
         for (int round = 1; round <= 3; round++)
         {
-            for (uint i = 1; i <= 4; i++) Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(i) }, CancellationToken.None));
+            for (uint i = 1; i <= 4; i++)
+                Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(i) }, CancellationToken.None));
             Assert.Equal(1u, Check(await stream.ReadAsync(CancellationToken.None), 100));
             Assert.Equal(1u, Check(await stream.ReadAsync(CancellationToken.None), 100));
             Assert.True((await stream.ReadAsync(CancellationToken.None)).IsGone);
@@ -74,7 +76,12 @@ public sealed class TransferTests
         two.Start(one);
         TransferOpening none = await one.Network.Transfers.OpenAsync(two.Id, s_shard, default, CancellationToken.None);
         Assert.Equal(TransferOutcome.NotAvailable, none.Outcome);
-        TransferOpening unknownNode = await one.Network.Transfers.OpenAsync(new NodeId(9), s_shard, default, CancellationToken.None);
+        TransferOpening unknownNode = await one.Network.Transfers.OpenAsync(
+            new NodeId(9),
+            s_shard,
+            default,
+            CancellationToken.None
+        );
         Assert.Equal(TransferOutcome.Unreachable, unknownNode.Outcome);
         await using var other = new TestNode(3, mine => mine with { ClusterId = "d" });
         other.Start(two);
@@ -133,17 +140,19 @@ public sealed class TransferTests
                 Assert.Equal(FrameKind.TransferHead, (await raw.ReadAsync())!.Value.Header.Kind);
             }
 
-            await raw.WriteAsync(what switch
-            {
-                "no checkpoint is open" => RequestFrame(1, 0, 1, 1),
-                "no names" => RequestFrame(0, 0, 1, 1),
-                "too many names" => RequestFrame(TransferLimits.MaxNames + 1, 0, 1, 1),
-                "an impossible name" => RequestFrame(1, 4, 0, 1),
-                "half a name" => RawPeer.Frame(FrameKind.PageRequest, [0x91, 0x91, 0x93, 0, 1], sender: 100, target: 200),
-                "not a request" => RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3], sender: 100, target: 200),
-                "another kind" => RawPeer.Frame(FrameKind.Forward, [1], sender: 100, target: 200),
-                _ => new byte[200],
-            });
+            await raw.WriteAsync(
+                what switch
+                {
+                    "no checkpoint is open" => RequestFrame(1, 0, 1, 1),
+                    "no names" => RequestFrame(0, 0, 1, 1),
+                    "too many names" => RequestFrame(TransferLimits.MaxNames + 1, 0, 1, 1),
+                    "an impossible name" => RequestFrame(1, 4, 0, 1),
+                    "half a name" => RawPeer.Frame(FrameKind.PageRequest, [0x91, 0x91, 0x93, 0, 1], sender: 100, target: 200),
+                    "not a request" => RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3], sender: 100, target: 200),
+                    "another kind" => RawPeer.Frame(FrameKind.Forward, [1], sender: 100, target: 200),
+                    _ => new byte[200],
+                }
+            );
             await raw.UntilClosedAsync();
         }
 
@@ -194,11 +203,16 @@ public sealed class TransferTests
         for (int attempt = 0; ; attempt++)
         {
             Assert.True(attempt < 100, "The node opened no transfer.");
-            Task<TransferOpening> opening =
-                one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, CancellationToken.None);
+            Task<TransferOpening> opening = one.Network.Transfers.OpenAsync(
+                new NodeId(2),
+                s_shard,
+                default,
+                CancellationToken.None
+            );
             using RawPeer sender = await AcceptTransferAsync(listener);
             await using ITransferStream? stream = (await opening).Stream;
-            if (stream is null) continue; // the same timeout also covers opening the transfer, and the sender was too slow
+            if (stream is null)
+                continue; // the same timeout also covers opening the transfer, and the sender was too slow
             Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
             Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
             break;
@@ -206,8 +220,9 @@ public sealed class TransferTests
 
         using var cancelled = new CancellationTokenSource();
         await cancelled.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, cancelled.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            one.Network.Transfers.OpenAsync(new NodeId(2), s_shard, default, cancelled.Token)
+        );
     }
 
     [Theory]
@@ -227,9 +242,11 @@ public sealed class TransferTests
         // requests are written.
         Exception? closed = await Record.ExceptionAsync(async () =>
         {
-            for (int i = 0; sendsRequests && i < 2_000; i++) await raw.WriteAsync(request);
+            for (int i = 0; sendsRequests && i < 2_000; i++)
+                await raw.WriteAsync(request);
         });
-        if (closed is not null) Assert.IsType<System.Net.Sockets.SocketException>(closed);
+        if (closed is not null)
+            Assert.IsType<System.Net.Sockets.SocketException>(closed);
         await UntilClosedAsync(source);
     }
 
@@ -280,7 +297,8 @@ public sealed class TransferTests
         {
             RawPeer raw = await RawPeer.HandshakenAsync(node, self: 1, purpose: ConnectionPurpose.Transfer);
             await raw.WriteAsync(RawPeer.Frame(FrameKind.TransferRequest, [0x92, 3, 0], sender: 100, target: 200));
-            if (await raw.ReadAsync() is { Header.Kind: FrameKind.TransferHead }) return raw;
+            if (await raw.ReadAsync() is { Header.Kind: FrameKind.TransferHead })
+                return raw;
             raw.Dispose();
         }
 
@@ -305,7 +323,8 @@ public sealed class TransferTests
         {
             PageName name = response.Names[i];
             Assert.Equal(name.Level > 0 || name.Number <= pages, response.Found[i]);
-            if (!response.Found[i]) continue;
+            if (!response.Found[i])
+                continue;
             Assert.True(contents.Span[..name.ContentBytes].SequenceEqual(PageSource.ContentOf(name)), $"{name}");
             contents = contents[name.ContentBytes..];
         }
@@ -317,6 +336,7 @@ public sealed class TransferTests
     private static async Task UntilClosedAsync(PageSource source)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (source.Open > 0) await Task.Delay(5, limit.Token);
+        while (source.Open > 0)
+            await Task.Delay(5, limit.Token);
     }
 }

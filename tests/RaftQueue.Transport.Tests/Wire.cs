@@ -10,7 +10,9 @@ namespace RaftQueue.Transport.Tests;
 internal static class Wire
 {
     private static readonly Gen<long> s_positions = Gen.OneOf(
-        Gen.Choose(0, 1000).Select(value => (long)value), Gen.Elements(long.MaxValue, (long)int.MaxValue + 1, 0));
+        Gen.Choose(0, 1000).Select(value => (long)value),
+        Gen.Elements(long.MaxValue, (long)int.MaxValue + 1, 0)
+    );
 
     private static readonly Gen<ulong> s_ulongs = ArbMap.Default.GeneratorFor<ulong>();
 
@@ -74,15 +76,17 @@ internal static class Wire
             LogTerm = new Term(positions[2]),
             Commit = new LogIndex(positions[3]),
             HintIndex = (MessageKind)kind == MessageKind.HeartbeatReply ? LogIndex.Zero : new LogIndex(positions[4]),
-            ApplyStuckMs = (MessageKind)kind == MessageKind.HeartbeatReply && flags[0] ? Math.Min(positions[4], long.MaxValue - 1) : null,
+            ApplyStuckMs =
+                (MessageKind)kind == MessageKind.HeartbeatReply && flags[0] ? Math.Min(positions[4], long.MaxValue - 1) : null,
             HintTerm = new Term(positions[5]),
             Reject = flags[0],
             Force = flags[1],
             Context = context,
             WallUnixMs = wall,
-            Entries = (MessageKind)kind == MessageKind.Append
-                ? [.. Enumerable.Range(0, entryCount).Select(i => Entry(new ShardId((ushort)shard), index + 1 + i, sizes[i]))]
-                : [],
+            Entries =
+                (MessageKind)kind == MessageKind.Append
+                    ? [.. Enumerable.Range(0, entryCount).Select(i => Entry(new ShardId((ushort)shard), index + 1 + i, sizes[i]))]
+                    : [],
         };
 
     /// <summary>

@@ -17,7 +17,8 @@ internal static class CommandText
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
         var envelope = new MessagePackReader(frame.Body);
-        if (!type.IsShardMessage() || !envelope.TryReadArrayHeader(out _) || !envelope.TryReadArrayHeader(out _)) return Execute(model, frame);
+        if (!type.IsShardMessage() || !envelope.TryReadArrayHeader(out _) || !envelope.TryReadArrayHeader(out _))
+            return Execute(model, frame);
         Require.Readable(envelope.TryReadBinary(out ReadOnlySpan<byte> key));
         Int128 message = BitConverter.ToInt128(key);
         return model.ReplayMessage(message) ?? model.KeepReceipt(message, Execute(model, frame));
@@ -73,9 +74,16 @@ internal static class CommandText
             case CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule:
                 Require.Readable(ScheduleCommand.TryRead(frame.Body, out ScheduleCommand schedule));
                 string name = Text(schedule.Name);
-                if (type == CommandType.DeleteSchedule) return model.DeleteSchedule(name);
-                return type == CommandType.RunSchedule ? model.RunSchedule(name, KeyOf(schedule.Envelope)) : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
-            case CommandType.DeadLetter or CommandType.MovedJob or CommandType.FollowUps or CommandType.Await or CommandType.DependencyChanged:
+                if (type == CommandType.DeleteSchedule)
+                    return model.DeleteSchedule(name);
+                return type == CommandType.RunSchedule
+                    ? model.RunSchedule(name, KeyOf(schedule.Envelope))
+                    : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
+            case CommandType.DeadLetter
+            or CommandType.MovedJob
+            or CommandType.FollowUps
+            or CommandType.Await
+            or CommandType.DependencyChanged:
                 return ApplyShardMessage(model, type, frame.Body);
             case CommandType.HoldDependencies:
                 return HoldDependencies(model, frame.Body);
@@ -99,8 +107,14 @@ internal static class CommandText
             case CommandType.MovedJob:
                 Require.Readable(MovedJobCommand.TryRead(body, out MovedJobCommand moved));
                 string origin = ViewText.Reference(moved.Origin.Id.Sequence, Text(moved.Origin.Queue))!;
-                Int128? predecessor = KeyOf(new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey })?.Key;
-                return model.ReceiveMoved(new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)), KeyOf(moved.Envelope), predecessor);
+                Int128? predecessor = KeyOf(
+                    new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey }
+                )?.Key;
+                return model.ReceiveMoved(
+                    new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)),
+                    KeyOf(moved.Envelope),
+                    predecessor
+                );
             case CommandType.DeadLetter:
                 return DeadLetter(model, body);
             case CommandType.FollowUps:
@@ -111,7 +125,13 @@ internal static class CommandText
             default:
                 Require.Readable(DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed));
                 return model.DependencyChanged(
-                    changed.Number, changed.Version, changed.Status, changed.WasCancelled, ViewText.Text(changed.Result), KeyOf(changed.Envelope));
+                    changed.Number,
+                    changed.Version,
+                    changed.Status,
+                    changed.WasCancelled,
+                    ViewText.Text(changed.Result),
+                    KeyOf(changed.Envelope)
+                );
         }
     }
 
@@ -133,10 +153,13 @@ internal static class CommandText
             Require.Readable(EnqueueCommand.TryRead(frame.Body, out EnqueueCommand command));
             MessagePackReader jobs = command.Jobs;
             Require.Readable(JobSpec.TryRead(ref jobs, out JobSpec spec));
-            return (PlainContent.Read(spec.Content)["headers"] as ModelMap)?.Pairs is ["traceparent", { } context] ? context : null;
+            return (PlainContent.Read(spec.Content)["headers"] as ModelMap)?.Pairs is ["traceparent", { } context]
+                ? context
+                : null;
         }
 
-        if (type is not (CommandType.Ack or CommandType.Nack or CommandType.Extend)) return null;
+        if (type is not (CommandType.Ack or CommandType.Nack or CommandType.Extend))
+            return null;
         Require.Readable(TokenCommand.TryReadStart(frame.Body, out TokenCommand tokens));
         MessagePackReader items = tokens.Items;
         return Item(type, ref items).Text;
@@ -163,27 +186,33 @@ internal static class CommandText
         for (int i = 0; i < command.AttemptCount; i++)
         {
             Require.Readable(AttemptView.TryRead(ref command.Attempts, out AttemptView attempt));
-            attempts.Add(new ModelAttempt
-            {
-                Number = attempt.Attempt,
-                Worker = ViewText.Text(attempt.Worker),
-                StartedAt = attempt.StartedAtMs,
-                EndedAt = attempt.EndedAtMs,
-                Outcome = attempt.Outcome,
-                Error = ViewText.Text(attempt.Error),
-            });
+            attempts.Add(
+                new ModelAttempt
+                {
+                    Number = attempt.Attempt,
+                    Worker = ViewText.Text(attempt.Worker),
+                    StartedAt = attempt.StartedAtMs,
+                    EndedAt = attempt.EndedAtMs,
+                    Outcome = attempt.Outcome,
+                    Error = ViewText.Text(attempt.Error),
+                }
+            );
         }
 
         string origin = ViewText.Reference(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
         ulong[] diedIn = System.Runtime.InteropServices.MemoryMarshal.Cast<byte, ulong>(command.DiedIn).ToArray();
-        return model.DeadLetter(new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)), KeyOf(command.Envelope));
+        return model.DeadLetter(
+            new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)),
+            KeyOf(command.Envelope)
+        );
     }
 
     private static string HoldDependencies(JobModel model, ReadOnlySpan<byte> body)
     {
         Require.Readable(HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command));
         var sequences = new List<ulong>();
-        for (var each = new DependencyList(command.Jobs); each.MoveNext();) sequences.Add(each.Current.Sequence);
+        for (var each = new DependencyList(command.Jobs); each.MoveNext(); )
+            sequences.Add(each.Current.Sequence);
         return model.HoldDependencies(sequences);
     }
 
@@ -191,7 +220,8 @@ internal static class CommandText
     {
         Require.Readable(AwaitCommand.TryRead(body, out AwaitCommand command));
         var jobs = new List<(ulong Sequence, ulong Number)>();
-        while (command.TryNext(out Dependency one)) jobs.Add((one.Sequence, one.Number));
+        while (command.TryNext(out Dependency one))
+            jobs.Add((one.Sequence, one.Number));
         return model.Await(command.Shard, jobs, KeyOf(command.Envelope));
     }
 
@@ -200,16 +230,19 @@ internal static class CommandText
         Require.Readable(PutScheduleCommand.TryRead(body, out PutScheduleCommand command));
         Require.Readable(EnqueueCommand.TryRead(command.Spec.Enqueue, out EnqueueCommand enqueue));
         Require.Readable(JobSpec.TryRead(ref enqueue.Jobs, out JobSpec job));
-        return model.PutSchedule(Text(command.Name), new PlainSchedule
-        {
-            Cron = ViewText.Text(command.Spec.Cron),
-            TimeZone = ViewText.Text(command.Spec.TimeZone),
-            EveryMs = command.Spec.EveryMs,
-            Missed = command.Spec.Missed,
-            SkipsOverlap = command.Spec.SkipsOverlap,
-            Queue = Text(enqueue.Queue),
-            Job = Plain(job),
-        });
+        return model.PutSchedule(
+            Text(command.Name),
+            new PlainSchedule
+            {
+                Cron = ViewText.Text(command.Spec.Cron),
+                TimeZone = ViewText.Text(command.Spec.TimeZone),
+                EveryMs = command.Spec.EveryMs,
+                Missed = command.Spec.Missed,
+                SkipsOverlap = command.Spec.SkipsOverlap,
+                Queue = Text(enqueue.Queue),
+                Job = Plain(job),
+            }
+        );
     }
 
     private static string ScheduleTimes(JobModel model, ReadOnlySpan<byte> body)
@@ -220,7 +253,8 @@ internal static class CommandText
         {
             Require.Readable(ScheduleTimesItem.TryRead(ref reader, out ScheduleTimesItem item));
             long[] times = new long[item.Count];
-            foreach (ref long time in times.AsSpan()) Require.Readable(item.Times.TryReadInt64(out time));
+            foreach (ref long time in times.AsSpan())
+                Require.Readable(item.Times.TryReadInt64(out time));
             model.AddOccurrences(Text(item.Name), item.Number, item.AfterMs, times);
         }
 
@@ -233,7 +267,8 @@ internal static class CommandText
         var dependencies = new DependencyList(spec.DependsOn);
         bool runsAfterFailure = dependencies.RunsAfterFailure;
         var dependsOn = new List<Dependency>(dependencies.Count);
-        while (dependencies.MoveNext()) dependsOn.Add(dependencies.Current);
+        while (dependencies.MoveNext())
+            dependsOn.Add(dependencies.Current);
         return new PlainJob
         {
             Payload = spec.PayloadKind == PayloadKind.None ? null : ViewText.PayloadText(spec.PayloadKind, spec.Payload),
@@ -265,7 +300,8 @@ internal static class CommandText
     private static List<ModelFollowUp> Plain(ReadOnlySpan<byte> followUps)
     {
         var plain = new List<ModelFollowUp>();
-        for (var each = new FollowUp.Reader(followUps); each.MoveNext();) plain.Add(new ModelFollowUp(Text(each.Current.Queue), Plain(each.Current.Job)));
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
+            plain.Add(new ModelFollowUp(Text(each.Current.Queue), Plain(each.Current.Job)));
         return plain;
     }
 
@@ -291,7 +327,8 @@ internal static class CommandText
         (Int128, Int128)? key = KeyOf(command.Envelope);
         MessagePackReader reader = command.Items;
         var items = new List<ModelItem>(command.Count);
-        for (int i = 0; i < command.Count; i++) items.Add(Item(type, ref reader));
+        for (int i = 0; i < command.Count; i++)
+            items.Add(Item(type, ref reader));
         return type switch
         {
             CommandType.Ack => model.Ack(items, key),
@@ -312,7 +349,13 @@ internal static class CommandText
                 return new ModelItem(TokenOf(ack.Lease)) { Text = ViewText.Text(ack.Result), FollowUps = Plain(ack.FollowUps) };
             case CommandType.Nack:
                 Require.Readable(NackItem.TryRead(ref reader, out NackItem nack));
-                return new ModelItem(TokenOf(nack.Lease)) { Text = ViewText.Text(nack.Error), DelayMs = nack.DelayMs, Dead = nack.Dead, FollowUps = Plain(nack.FollowUps) };
+                return new ModelItem(TokenOf(nack.Lease))
+                {
+                    Text = ViewText.Text(nack.Error),
+                    DelayMs = nack.DelayMs,
+                    Dead = nack.Dead,
+                    FollowUps = Plain(nack.FollowUps),
+                };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
                 return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = ViewText.Text(extend.Progress) };
@@ -326,7 +369,9 @@ internal static class CommandText
                     DelayMs = reschedule.DelayMs,
                     RunAtMs = reschedule.RunAtMs,
                     PayloadKind = reschedule.PayloadKind,
-                    Payload = reschedule.PayloadKind is null or PayloadKind.None ? null : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
+                    Payload = reschedule.PayloadKind is null or PayloadKind.None
+                        ? null
+                        : ViewText.PayloadText(reschedule.PayloadKind.Value, reschedule.Payload),
                     ContentType = ViewText.Text(reschedule.ContentType),
                     Priority = reschedule.Priority,
                     FollowUps = Plain(reschedule.FollowUps),
@@ -334,9 +379,8 @@ internal static class CommandText
         }
     }
 
-    private static (Int128 Key, Int128 Body)? KeyOf(scoped in CommandEnvelope envelope) => envelope.HasKey
-        ? (BitConverter.ToInt128(envelope.ScopedKey), BitConverter.ToInt128(envelope.BodyHash))
-        : null;
+    private static (Int128 Key, Int128 Body)? KeyOf(scoped in CommandEnvelope envelope) =>
+        envelope.HasKey ? (BitConverter.ToInt128(envelope.ScopedKey), BitConverter.ToInt128(envelope.BodyHash)) : null;
 
     private static LeaseToken TokenOf(LeaseReference lease) => new(new JobId(lease.Sequence, default, lease.Slot), lease.Fence);
 

@@ -19,11 +19,14 @@ public static class GroupWatch
         var unfinished = new Dictionary<(ModelQueue Queue, string Group), HashSet<ModelJob>>();
         model.Changed += job =>
         {
-            if (job.Group is null) return;
+            if (job.Group is null)
+                return;
             if (!unfinished.TryGetValue((job.Queue, job.Group), out HashSet<ModelJob>? group))
                 unfinished[(job.Queue, job.Group)] = group = [];
-            if (job.State.IsFinished()) group.Remove(job);
-            else group.Add(job);
+            if (job.State.IsFinished())
+                group.Remove(job);
+            else
+                group.Add(job);
         };
         model.Granting += job =>
         {
@@ -38,20 +41,26 @@ public static class GroupWatch
     public static string? FindViolation(ModelJob job, IEnumerable<ModelJob> group, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(job);
-        if (HasStarted(job)) return null; // checked at its first lease; it has occupied a slot of the group since then
+        if (HasStarted(job))
+            return null; // checked at its first lease; it has occupied a slot of the group since then
         long dueMs = Math.Min(DueMs(job), nowMs + 1);
         List<ulong> ahead =
         [
-            .. group.Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && DueMs(other) < dueMs)))
+            .. group
+                .Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && DueMs(other) < dueMs)))
                 .Select(other => other.Sequence),
         ];
 
         // Lowering groupConcurrency does not take a slot away from a job that was already due.
-        long limit = job.Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs).Select(former => former.Value)
-            .Append(job.Queue.Settings.GroupConcurrency).Max();
+        long limit = job
+            .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs)
+            .Select(former => former.Value)
+            .Append(job.Queue.Settings.GroupConcurrency)
+            .Max();
         return ahead.Count < limit
             ? null
-            : $"job {job.Sequence} of group {job.Group} starts with jobs {string.Join(' ', ahead)} ahead of it, but only {limit} may run concurrently";
+            : $"job {job.Sequence} of group {job.Group} starts with jobs {string.Join(' ', ahead)} ahead of it, "
+                + $"but only {limit} may run concurrently";
     }
 
     private static bool HasStarted(ModelJob job) => job.Attempt > 0 || job.IsReleasedHead;

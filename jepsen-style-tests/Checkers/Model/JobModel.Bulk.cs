@@ -14,41 +14,52 @@ public sealed partial class JobModel
     public string Bulk(BulkAction action, ModelFilter filter, (Int128 Key, Int128 Body)? key = null, string? to = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
         ModelQueue? queue = filter.Queue is null ? null : Queue(filter.Queue);
-        if (filter.Queue is not null && queue is null) return Head(ResultCode.QueueNotFound);
-        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
+        if (filter.Queue is not null && queue is null)
+            return Head(ResultCode.QueueNotFound);
+        if (OperationsAreFull)
+            return Head(ResultCode.OperationsFull);
         return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 
     /// <summary>Returns whether the operation would select the job if the job were in the given state.</summary>
     private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
-        job.Sequence <= operation.Through && (operation.Queue ?? job.Queue) == job.Queue
+        job.Sequence <= operation.Through
+        && (operation.Queue ?? job.Queue) == job.Queue
         && (operation.IsPurge ? state != JobState.Leased : AppliesTo(operation.Action, state))
-        && operation.Filter.MatchesSummary(job, state) && operation.Filter.MatchesDetails(job);
+        && operation.Filter.MatchesSummary(job, state)
+        && operation.Filter.MatchesDetails(job);
 
     /// <summary>Applies the operation to a job that the store has reached.</summary>
     private void Process(ModelOperation operation, ModelJob job)
     {
         operation.Processed.Add((job.Sequence, Index));
-        if (SettleClaims(job) && operation.Pending.Remove(job.Sequence)) Change(operation, job);
+        if (SettleClaims(job) && operation.Pending.Remove(job.Sequence))
+            Change(operation, job);
     }
 
     private void Change(ModelOperation operation, ModelJob job)
     {
         string label = $"{operation.Action} of {job.State}{(job.TouchedAt > operation.AcceptedAt ? ", changed since" : "")}";
         bool changed = TryChange(operation, job);
-        if (changed) operation.ChangedJobs.Add(job);
-        else operation.Skipped++;
-        if (operation.Type == CommandType.Bulk) Coverage.Add(changed ? label : $"{label}, skipped");
+        if (changed)
+            operation.ChangedJobs.Add(job);
+        else
+            operation.Skipped++;
+        if (operation.Type == CommandType.Bulk)
+            Coverage.Add(changed ? label : $"{label}, skipped");
         TrimAfterFinish();
     }
 
     /// <summary>Returns the oldest purge or cancel that has yet to process the job.</summary>
-    private ModelOperation? ClaimOn(ModelJob job) => job.IsRemoved
-        ? null
-        : _running.Find(operation => (operation.IsPurge || operation.Action == BulkAction.Cancel)
-            && operation.Pending.Contains(job.Sequence));
+    private ModelOperation? ClaimOn(ModelJob job) =>
+        job.IsRemoved
+            ? null
+            : _running.Find(operation =>
+                (operation.IsPurge || operation.Action == BulkAction.Cancel) && operation.Pending.Contains(job.Sequence)
+            );
 
     private bool IsClaimed(ModelJob job) => job.Queue.IsDeleted || ClaimOn(job) is not null;
 
@@ -58,7 +69,8 @@ public sealed partial class JobModel
     /// </summary>
     private bool SettleClaims(ModelJob job)
     {
-        if (job.Queue.IsDeleted && !job.IsRemoved) Delete(job);
+        if (job.Queue.IsDeleted && !job.IsRemoved)
+            Delete(job);
         while (ClaimOn(job) is { } operation)
         {
             operation.Pending.Remove(job.Sequence);
@@ -72,19 +84,23 @@ public sealed partial class JobModel
     /// Returns whether an action applies to jobs in a state: cancel to unfinished jobs, retry to dead and cancelled jobs, delete
     /// to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
     /// </summary>
-    private static bool AppliesTo(BulkAction action, JobState state) => action switch
-    {
-        BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
-        BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
-        BulkAction.Move => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Dead,
-        _ => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled,
-    };
+    private static bool AppliesTo(BulkAction action, JobState state) =>
+        action switch
+        {
+            BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
+            BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
+            BulkAction.Move => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Dead,
+            _ => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled,
+        };
 
     private bool TryChange(ModelOperation operation, ModelJob job)
     {
-        if (operation.Action == BulkAction.Cancel) return !job.State.IsFinished() && TryCancel(job);
-        if (operation.Action == BulkAction.Move) return AppliesTo(BulkAction.Move, job.State) && TryMove(operation, job);
-        if (!operation.IsPurge && !Matches(operation, job, job.State)) return false;
+        if (operation.Action == BulkAction.Cancel)
+            return !job.State.IsFinished() && TryCancel(job);
+        if (operation.Action == BulkAction.Move)
+            return AppliesTo(BulkAction.Move, job.State) && TryMove(operation, job);
+        if (!operation.IsPurge && !Matches(operation, job, job.State))
+            return false;
         if (operation.Action == BulkAction.Retry)
         {
             bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && Matches(cancel, job, JobState.Ready));
@@ -106,7 +122,8 @@ public sealed partial class JobModel
             return true;
         }
 
-        if (job.CancelRequested) return false;
+        if (job.CancelRequested)
+            return false;
         job.Version++;
         job.CancelRequested = true;
         OnJobChanged(job);

@@ -10,28 +10,50 @@ public sealed partial class JobModel
     /// <param name="fields">The fields to update.</param>
     /// <param name="given">The new values. An omitted value is reset to the default that a new job would get.</param>
     /// <param name="key">The idempotency key.</param>
-    public string Change(ulong sequence, long? ifVersion, ChangedFields fields, PlainJob given, (Int128 Key, Int128 Body)? key = null)
+    public string Change(
+        ulong sequence,
+        long? ifVersion,
+        ChangedFields fields,
+        PlainJob given,
+        (Int128 Key, Int128 Body)? key = null
+    )
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known))
+            return known;
         ModelJob? job = Touch(sequence);
-        if (job is null) return Head(ResultCode.JobNotFound);
-        if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
+        if (job is null)
+            return Head(ResultCode.JobNotFound);
+        if (ifVersion is { } version && version != job.Version)
+            return Head(ResultCode.VersionMismatch);
         bool isTimed = fields.HasFlag(ChangedFields.Schedule);
-        if (job.State == JobState.Leased || job.IsInTransit || (isTimed && job.State.IsFinished())) return Head(ResultCode.WrongState);
-        if (fields.HasFlag(ChangedFields.Payload) && StateIsFull) return Head(ResultCode.StateFull);
+        if (job.State == JobState.Leased || job.IsInTransit || (isTimed && job.State.IsFinished()))
+            return Head(ResultCode.WrongState);
+        if (fields.HasFlag(ChangedFields.Payload) && StateIsFull)
+            return Head(ResultCode.StateFull);
 
-        Coverage.Add($"change of {(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}{job.State}{(isTimed ? " and its time" : "")}");
+        Coverage.Add(
+            $"change of "
+                + $"{(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}{job.State}{(isTimed ? " and its time" : "")}"
+        );
         job.Version++;
-        if (fields.HasFlag(ChangedFields.Payload)) ChangePayload(job, given);
-        if (fields.HasFlag(ChangedFields.Tags)) job.Spec = job.Spec with { Tags = (string[]?)job.Queue.Settings.Complete(given.Content)["tags"] };
-        int priority = fields.HasFlag(ChangedFields.Priority) ? (int)(given.Priority ?? job.Queue.Settings.Default("priority") ?? 0) : job.Priority;
+        if (fields.HasFlag(ChangedFields.Payload))
+            ChangePayload(job, given);
+        if (fields.HasFlag(ChangedFields.Tags))
+            job.Spec = job.Spec with { Tags = (string[]?)job.Queue.Settings.Complete(given.Content)["tags"] };
+        int priority = fields.HasFlag(ChangedFields.Priority)
+            ? (int)(given.Priority ?? job.Queue.Settings.Default("priority") ?? 0)
+            : job.Priority;
         bool losesPosition = isTimed || (job.State == JobState.Ready && priority != job.Priority);
-        if (losesPosition) RemoveFromLists(job);
-        if (isTimed && job.Attempt == 0) LeaveGroup(job);
+        if (losesPosition)
+            RemoveFromLists(job);
+        if (isTimed && job.Attempt == 0)
+            LeaveGroup(job);
         job.Priority = priority;
-        if (isTimed) ChangeTime(job, RunAt(given.DelayMs, given.RunAtMs, job.Queue.Settings.Default("delayMs")));
-        else if (losesPosition) AppendToReady(job);
+        if (isTimed)
+            ChangeTime(job, RunAt(given.DelayMs, given.RunAtMs, job.Queue.Settings.Default("delayMs")));
+        else if (losesPosition)
+            AppendToReady(job);
         OnJobChanged(job);
         return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
     }

@@ -8,7 +8,8 @@ public sealed partial class JobModel
     public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string response)) return response;
+        if (TryRespondFromKey(key, out string response))
+            return response;
         (ResultCode code, string rows) = EnqueueAll(name, single, specs);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
@@ -16,13 +17,18 @@ public sealed partial class JobModel
     private (ResultCode Code, string Rows) EnqueueAll(string name, bool single, IReadOnlyList<PlainJob> specs)
     {
         ModelQueue? queue = Queue(name);
-        if (queue is null && _queues.Count >= Settings.MaxQueues) return (ResultCode.TooManyQueues, "");
-        if (StateIsFull) return (ResultCode.StateFull, "");
+        if (queue is null && _queues.Count >= Settings.MaxQueues)
+            return (ResultCode.TooManyQueues, "");
+        if (StateIsFull)
+            return (ResultCode.StateFull, "");
         List<string> conflicts = UniqueConflicts(queue, specs);
-        if (conflicts.Count > 0) return (ResultCode.UniqueConflict, Rows(conflicts));
-        if (queue is not null && CheckCapacity(queue, specs) is not ResultCode.Ok and var full) return (full, "");
+        if (conflicts.Count > 0)
+            return (ResultCode.UniqueConflict, Rows(conflicts));
+        if (queue is not null && CheckCapacity(queue, specs) is not ResultCode.Ok and var full)
+            return (full, "");
         List<string> missing = Missing(queue, specs);
-        if (missing.Count > 0) return (ResultCode.JobNotFound, Rows(missing));
+        if (missing.Count > 0)
+            return (ResultCode.JobNotFound, Rows(missing));
         queue ??= AddQueue(name);
         _referenced = [.. specs.SelectMany(spec => spec.DependsOn).Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
         var rows = new List<string>();
@@ -45,7 +51,8 @@ public sealed partial class JobModel
     {
         string? unique = KeyOf(queue, spec);
         ModelJob? holder = unique is null ? null : Holder(queue, unique);
-        bool? replaced = holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec) : null;
+        bool? replaced =
+            holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec) : null;
         return (holder ?? Create(queue, spec, unique), holder is null, replaced);
     }
 
@@ -58,38 +65,55 @@ public sealed partial class JobModel
             return ResultText.Head(ResultCode.Ok, true, first.Index) + Rows([.. ActiveLeases(first).Select(GrantText)]);
         }
 
-        if (TryRespondFromKey(key, out string response)) return response;
-        if (key is not null && WasGranted) return Head(ResultCode.DuplicateRequest);
+        if (TryRespondFromKey(key, out string response))
+            return response;
+        if (key is not null && WasGranted)
+            return Head(ResultCode.DuplicateRequest);
         var granted = new List<ModelJob>();
         int overdueBudget = MaxTimersPerEntry;
         foreach (string name in names)
         {
-            if (granted.Count < max && Queue(name) is { } queue) GrantReady(queue, granted, max, leaseMs, worker, ref overdueBudget);
+            if (granted.Count < max && Queue(name) is { } queue)
+                GrantReady(queue, granted, max, leaseMs, worker, ref overdueBudget);
         }
 
         bool nothingDue = granted.Count == 0;
         foreach (string name in names)
         {
-            if (nothingDue && pullAhead > 0 && granted.Count < max && Queue(name) is { } queue) GrantAhead(queue, granted, max, leaseMs, worker, pullAhead, ref overdueBudget);
+            if (nothingDue && pullAhead > 0 && granted.Count < max && Queue(name) is { } queue)
+                GrantAhead(queue, granted, max, leaseMs, worker, pullAhead, ref overdueBudget);
         }
 
-        if (granted.Count == 0) return Head(ResultCode.Empty);
-        if (key is { } given) StoreKey(given.Key, given.Body, "", granted);
+        if (granted.Count == 0)
+            return Head(ResultCode.Empty);
+        if (key is { } given)
+            StoreKey(given.Key, given.Body, "", granted);
         return Head(ResultCode.Ok) + Rows([.. granted.Select(GrantText)]);
     }
 
     /// <summary>Grants ready jobs from one queue.</summary>
     /// <param name="overdueBudget">The remaining number of overdue timers that the request may process itself.</param>
-    private void GrantReady(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, ref int overdueBudget)
+    private void GrantReady(
+        ModelQueue queue,
+        List<ModelJob> granted,
+        int max,
+        long? leaseMs,
+        string worker,
+        ref int overdueBudget
+    )
     {
-        if (HasTimerBacklog) Backlog.Leases++;
-        for (bool behind = HasTimerBacklog; behind && overdueBudget > 0 && queue.FirstDue(Now) is { } due; overdueBudget--) FireTimer(_jobs[due], BecomesDueAt);
-        if (LeasesLeft(queue) > 0) Nominate(queue);
+        if (HasTimerBacklog)
+            Backlog.Leases++;
+        for (bool behind = HasTimerBacklog; behind && overdueBudget > 0 && queue.FirstDue(Now) is { } due; overdueBudget--)
+            FireTimer(_jobs[due], BecomesDueAt);
+        if (LeasesLeft(queue) > 0)
+            Nominate(queue);
         while (granted.Count < max && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
         {
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
-                if (!mayContinue) return;
+                if (!mayContinue)
+                    return;
                 continue;
             }
 
@@ -98,13 +122,22 @@ public sealed partial class JobModel
         }
     }
 
-    private void GrantAhead(ModelQueue queue, List<ModelJob> granted, int max, long? leaseMs, string worker, long pullAhead, ref int overdueBudget)
+    private void GrantAhead(
+        ModelQueue queue,
+        List<ModelJob> granted,
+        int max,
+        long? leaseMs,
+        string worker,
+        long pullAhead,
+        ref int overdueBudget
+    )
     {
         while (granted.Count < max && LeasesLeft(queue) > 0 && FirstAhead(queue, Now + pullAhead) is { } job)
         {
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
-                if (!mayContinue) return;
+                if (!mayContinue)
+                    return;
                 continue;
             }
 
@@ -121,25 +154,35 @@ public sealed partial class JobModel
     {
         mayContinue = true;
         bool isClaimed = IsClaimed(job);
-        if (!isClaimed && !(job.DiesAt <= Now)) return false;
+        if (!isClaimed && !(job.DiesAt <= Now))
+            return false;
         mayContinue = overdueBudget > 0;
-        if (!mayContinue) return true;
+        if (!mayContinue)
+            return true;
         overdueBudget--;
-        if (isClaimed) SettleClaims(job);
-        else FireTimer(job, Dies);
+        if (isClaimed)
+            SettleClaims(job);
+        else
+            FireTimer(job, Dies);
         return true;
     }
 
     public string Cancel(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
         ModelJob? job = Touch(sequence);
-        if (job is null) return Head(ResultCode.JobNotFound);
-        if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
-        if (job.State is JobState.Succeeded or JobState.Dead) return Head(ResultCode.WrongState);
-        if (job.State != JobState.Cancelled) TryCancel(job);
-        else if (job.EndedByDependency) (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
+        if (job is null)
+            return Head(ResultCode.JobNotFound);
+        if (ifVersion is { } version && version != job.Version)
+            return Head(ResultCode.VersionMismatch);
+        if (job.State is JobState.Succeeded or JobState.Dead)
+            return Head(ResultCode.WrongState);
+        if (job.State != JobState.Cancelled)
+            TryCancel(job);
+        else if (job.EndedByDependency)
+            (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
         string answer = Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]), isRepeatable: true);
         TrimAfterFinish();
         return answer;
@@ -149,9 +192,11 @@ public sealed partial class JobModel
     public string PutQueue(string name, bool replaceAll, ModelMap patch, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string response)) return response;
+        if (TryRespondFromKey(key, out string response))
+            return response;
         bool created = Queue(name) is null;
-        if (created && _queues.Count >= Settings.MaxQueues) return Head(ResultCode.TooManyQueues);
+        if (created && _queues.Count >= Settings.MaxQueues)
+            return Head(ResultCode.TooManyQueues);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         long previousConcurrency = queue.Settings.GroupConcurrency;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
@@ -171,7 +216,8 @@ public sealed partial class JobModel
         RecordOvertaking(job);
         RemoveFromLists(job);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
-        if (job.BorrowsGroupSlot) TakeSlot(job);
+        if (job.BorrowsGroupSlot)
+            TakeSlot(job);
         job.State = JobState.Leased;
         job.DiesAt = null;
         job.StartedThisRun = true;
@@ -182,9 +228,20 @@ public sealed partial class JobModel
         job.Worker = worker;
         job.Progress = null;
         job.StartedAt = Now;
-        job.LeaseEnd = Math.Min(Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs), job.LatestEnd);
-        if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null) ReleaseKey(job);
-        job.Attempts.Add(new ModelAttempt { Number = job.Attempt, Worker = worker, StartedAt = Now });
+        job.LeaseEnd = Math.Min(
+            Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),
+            job.LatestEnd
+        );
+        if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null)
+            ReleaseKey(job);
+        job.Attempts.Add(
+            new ModelAttempt
+            {
+                Number = job.Attempt,
+                Worker = worker,
+                StartedAt = Now,
+            }
+        );
         job.Queue.Starts.Add(Now, job.Queue.Rate?.PerMs);
         job.Queue.Rate?.Take(Now);
         AwaitPermit(job.Queue);
@@ -193,7 +250,8 @@ public sealed partial class JobModel
         Granted?.Invoke(job);
     }
 
-    private string GrantText(ModelJob job) => $"{job.Fence} {job.LeaseEnd} {job.LeaseEnd - Now} {job.Snapshot(withPayload: true)}";
+    private string GrantText(ModelJob job) =>
+        $"{job.Fence} {job.LeaseEnd} {job.LeaseEnd - Now} {job.Snapshot(withPayload: true)}";
 
     private ModelJob Create(ModelQueue queue, PlainJob spec, string? unique)
     {
@@ -231,30 +289,47 @@ public sealed partial class JobModel
             ScheduledFor = _firing is null ? null : _firedFor,
         };
         _jobs.Add(job.Sequence, job);
-        if (unique is not null && !empty) TakeKey(job);
+        if (unique is not null && !empty)
+            TakeKey(job);
         queue.Enqueued++;
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec), spec.RunsAfterFailure);
         WaitUntil(job, RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);
-        if (spec.Error is { } error) job.Attempts.Add(new ModelAttempt { StartedAt = Now, EndedAt = Now, Outcome = AttemptOutcome.Failed, Error = error });
-        if (end is not { } state) return job;
-        if (_referenced.Contains(_earlier.Count)) Hold(DependencyOn(job.Sequence), 0);
+        if (spec.Error is { } error)
+            job.Attempts.Add(
+                new ModelAttempt
+                {
+                    StartedAt = Now,
+                    EndedAt = Now,
+                    Outcome = AttemptOutcome.Failed,
+                    Error = error,
+                }
+            );
+        if (end is not { } state)
+            return job;
+        if (_referenced.Contains(_earlier.Count))
+            Hold(DependencyOn(job.Sequence), 0);
         Finish(job, state, spec.IsDead ? JobReason.None : JobReason.Dependency);
         return job;
     }
 
     /// <summary>Creates a dead letter or a moved job. Such a job shows its unique key but never holds it.</summary>
-    private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) => Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
+    private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) =>
+        Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
 
     private bool Replace(ModelJob holder, PlainJob spec)
     {
-        if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked)) return false;
-        if (AddedBy(spec, holder) is not { } added) return false;
+        if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
+            return false;
+        if (AddedBy(spec, holder) is not { } added)
+            return false;
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         RemoveFromLists(holder);
-        if (holder.Attempt == 0) LeaveGroup(holder);
-        if (holder.EndedBy == Expiry) Coverage.Add("replaced after its lease ran out");
+        if (holder.Attempt == 0)
+            LeaveGroup(holder);
+        if (holder.EndedBy == Expiry)
+            Coverage.Add("replaced after its lease ran out");
         InvalidateExpiredToken(holder);
         holder.Payload = spec.Payload;
         holder.PayloadKind = spec.PayloadKind;
@@ -268,7 +343,8 @@ public sealed partial class JobModel
         WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);
         holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
         OnJobChanged(holder);
-        if (end is { } state) Finish(holder, state, JobReason.Dependency);
+        if (end is { } state)
+            Finish(holder, state, JobReason.Dependency);
         return true;
     }
 
@@ -283,9 +359,11 @@ public sealed partial class JobModel
         var conflicts = new List<string>();
         for (int i = 0; i < specs.Count; i++)
         {
-            if (specs[i].Key is not { } key || specs[i].OnConflict != ConflictChoice.Reject) continue;
+            if (specs[i].Key is not { } key || specs[i].OnConflict != ConflictChoice.Reject)
+                continue;
             ModelJob? holder = queue is null ? null : Holder(queue, key);
-            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier) == key)) continue;
+            if (holder is null && !specs.Take(i).Any(earlier => KeyOf(queue, earlier) == key))
+                continue;
             conflicts.Add($"{i} {ResultCode.UniqueConflict} {holder?.Sequence}");
         }
 
@@ -295,12 +373,15 @@ public sealed partial class JobModel
     private ModelJob? Holder(ModelQueue queue, string key)
     {
         ModelJob? holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is not null) SettleClaims(holder);
+        if (holder is not null)
+            SettleClaims(holder);
         holder = _holders.GetValueOrDefault((queue, key));
-        if (holder is null || !HasTimerBacklog) return holder;
+        if (holder is null || !HasTimerBacklog)
+            return holder;
         Backlog.Keys++;
         Settle(holder);
-        if (holder.HoldsKey && holder.WindowEnd <= Now) FireTimer(holder, WindowEnds);
+        if (holder.HoldsKey && holder.WindowEnd <= Now)
+            FireTimer(holder, WindowEnds);
         return _holders.GetValueOrDefault((queue, key));
     }
 
@@ -323,7 +404,8 @@ public sealed partial class JobModel
     private bool TryRespondFromKey((Int128 Key, Int128 Body)? key, out string response, bool finishes = false)
     {
         response = "";
-        if (key is not { } given) return false;
+        if (key is not { } given)
+            return false;
         if (FindKey(given.Key) is { } first)
         {
             bool same = first.Body == given.Body;
@@ -335,7 +417,8 @@ public sealed partial class JobModel
             return true;
         }
 
-        if (finishes || _keys.Count < Settings.MaxIdempotencyKeys || OldestKey is not null) return false;
+        if (finishes || _keys.Count < Settings.MaxIdempotencyKeys || OldestKey is not null)
+            return false;
         response = Head(ResultCode.IdempotencyFull);
         return true;
     }
@@ -348,7 +431,8 @@ public sealed partial class JobModel
         get
         {
             var timed = _keys.Where(pair => pair.Value.Leases is null).ToList();
-            if (timed.Count == 0) return null;
+            if (timed.Count == 0)
+                return null;
             (Int128 key, KeyRecord oldest) = timed.MinBy(pair => (pair.Value.Until, (UInt128)pair.Key));
             return oldest.Until <= Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs ? key : null;
         }
@@ -360,42 +444,58 @@ public sealed partial class JobModel
     /// </summary>
     private KeyRecord? FindKey(Int128 key)
     {
-        if (!_keys.TryGetValue(key, out KeyRecord? first)) return null;
-        if (first.Leases is not null) return ActiveLeases(first).Count > 0 ? first : null;
-        if (first.Until > Now) return first;
+        if (!_keys.TryGetValue(key, out KeyRecord? first))
+            return null;
+        if (first.Leases is not null)
+            return ActiveLeases(first).Count > 0 ? first : null;
+        if (first.Until > Now)
+            return first;
         RemoveKey(key);
         return null;
     }
 
     private List<ModelJob> ActiveLeases(KeyRecord first) =>
-        [.. first.Leases!.Where(l => Touch(l.Sequence) is { State: JobState.Leased } job && job.Fence == l.Fence).Select(l => Find(l.Sequence)!)];
+        [
+            .. first
+                .Leases!.Where(l => Touch(l.Sequence) is { State: JobState.Leased } job && job.Fence == l.Fence)
+                .Select(l => Find(l.Sequence)!),
+        ];
 
     private void RemoveKey(Int128 key)
     {
         _keys.Remove(key, out KeyRecord? first);
-        if (first!.Leases is null) _timers.Remove((first.Until, KeyEnds, 0, key));
+        if (first!.Leases is null)
+            _timers.Remove((first.Until, KeyEnds, 0, key));
     }
 
     private string Accept((Int128 Key, Int128 Body)? key, string rows, bool isRepeatable = false)
     {
-        if (key is { } given && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2)) StoreKey(given.Key, given.Body, rows, null);
+        if (key is { } given && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2))
+            StoreKey(given.Key, given.Body, rows, null);
         return Head(ResultCode.Ok) + rows;
     }
 
     private void StoreKey(Int128 key, Int128 body, string rows, List<ModelJob>? leased)
     {
-        if (_keys.Count >= Settings.MaxIdempotencyKeys && OldestKey is { } oldest) RemoveKey(oldest);
+        if (_keys.Count >= Settings.MaxIdempotencyKeys && OldestKey is { } oldest)
+            RemoveKey(oldest);
         long until = Now + Settings.IdempotencyWindowMs;
-        _keys[key] = new KeyRecord(body, until, Index, rows, leased?.ConvertAll(job => (job.Sequence, job.Fence)), Last) { ActiveLeaseCount = leased?.Count ?? 0 };
-        foreach (ModelJob job in leased ?? []) job.LeasedUnder = key;
-        if (leased is null) _timers.Add((until, KeyEnds, 0, key));
+        _keys[key] = new KeyRecord(body, until, Index, rows, leased?.ConvertAll(job => (job.Sequence, job.Fence)), Last)
+        {
+            ActiveLeaseCount = leased?.Count ?? 0,
+        };
+        foreach (ModelJob job in leased ?? [])
+            job.LeasedUnder = key;
+        if (leased is null)
+            _timers.Add((until, KeyEnds, 0, key));
     }
 
     private void EndLease(ModelJob job, string by)
     {
         LeaseEnded?.Invoke(job, by);
         Limits.Release(job.AllLimits);
-        if (job.LeasedUnder is { } key && --_keys[key].ActiveLeaseCount == 0) _keys.Remove(key);
+        if (job.LeasedUnder is { } key && --_keys[key].ActiveLeaseCount == 0)
+            _keys.Remove(key);
         job.LeasedUnder = null;
     }
 

@@ -22,8 +22,10 @@ public sealed partial class JobModel
     public string DeadLetter(ModelDeadLetter letter, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
-        if (key is { } given) Received.Add((given.Key, Now));
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        if (key is { } given)
+            Received.Add((given.Key, Now));
         return Accept(key, Deliver(letter) is { } reference ? Rows([reference]) : "");
     }
 
@@ -33,12 +35,16 @@ public sealed partial class JobModel
     /// </summary>
     public string Moved(ulong sequence, string? movedTo)
     {
-        if (!_undelivered.Remove(sequence, out ModelMessage? message)) return Head(ResultCode.JobNotFound);
+        if (!_undelivered.Remove(sequence, out ModelMessage? message))
+            return Head(ResultCode.JobNotFound);
         message.IsDelivered = true;
-        if (message.Moved is { Job: { IsRemoved: false } moved }) moved.MovedTo = movedTo;
-        if (message.Dead is not { } dead || Touch(dead.Job.Sequence) is not { } job) return Head(ResultCode.Ok);
+        if (message.Moved is { Job: { IsRemoved: false } moved })
+            moved.MovedTo = movedTo;
+        if (message.Dead is not { } dead || Touch(dead.Job.Sequence) is not { } job)
+            return Head(ResultCode.Ok);
         RetainAs(job, StateOf(movedTo), Now + (job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs), movedTo);
-        if (movedTo is not null) DependencyLost(job);
+        if (movedTo is not null)
+            DependencyLost(job);
         _finishedIn = job.Queue;
         TrimAfterFinish();
         Coverage.Add(movedTo is null ? "dead letters refused in another shard" : "dead letters in another shard");
@@ -51,7 +57,12 @@ public sealed partial class JobModel
     /// </summary>
     private void MoveDead(ModelJob job)
     {
-        if (job.Queue.Settings.DeadLetterQueue is not { } name || name == job.Queue.Name || job.DiedIn.Contains(ModelDeadLetter.HashOf(name))) return;
+        if (
+            job.Queue.Settings.DeadLetterQueue is not { } name
+            || name == job.Queue.Name
+            || job.DiedIn.Contains(ModelDeadLetter.HashOf(name))
+        )
+            return;
         if (job.Dependencies.Count > 0 || job.HasDependents)
         {
             Coverage.Add("jobs of a flow that stayed out of the dead letter queue");
@@ -67,7 +78,8 @@ public sealed partial class JobModel
         }
 
         string? reference = Deliver(ModelDeadLetter.Of(job));
-        if (reference is not null) RetainAs(job, JobState.Cancelled, job.RemoveAt, reference);
+        if (reference is not null)
+            RetainAs(job, JobState.Cancelled, job.RemoveAt, reference);
         Coverage.Add(reference is not null ? "dead letters" : "dead letters refused");
     }
 
@@ -76,7 +88,8 @@ public sealed partial class JobModel
     {
         bool isFull = MoveCodes.TryDequeue(out ResultCode code) && code == ResultCode.StateFull;
         ModelQueue? queue = Queue(letter.Queue);
-        if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs)) return null;
+        if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs))
+            return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
         queue ??= AddQueue(letter.Queue);
         ModelJob job = CreateCopy(queue, letter.Job);
@@ -84,15 +97,17 @@ public sealed partial class JobModel
         job.Reason = letter.Reason;
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
-        job.Attempts.AddRange(letter.Attempts.Select(attempt => new ModelAttempt
-        {
-            Number = attempt.Number,
-            Worker = attempt.Worker,
-            StartedAt = Math.Min(attempt.StartedAt, Now),
-            EndedAt = Math.Min(attempt.EndedAt!.Value, Now),
-            Outcome = attempt.Outcome,
-            Error = attempt.Error,
-        }));
+        job.Attempts.AddRange(
+            letter.Attempts.Select(attempt => new ModelAttempt
+            {
+                Number = attempt.Number,
+                Worker = attempt.Worker,
+                StartedAt = Math.Min(attempt.StartedAt, Now),
+                EndedAt = Math.Min(attempt.EndedAt!.Value, Now),
+                Outcome = attempt.Outcome,
+                Error = attempt.Error,
+            })
+        );
         return ViewText.Reference(job.Sequence, job.Queue.Name);
     }
 

@@ -15,7 +15,8 @@ public sealed partial class JobModel
     /// </summary>
     public string PauseDelivery(ulong holder, long durationMs)
     {
-        if (IsDeliveryPaused && holder != _deliveryPause.Holder) return Head(ResultCode.DeliveryPaused);
+        if (IsDeliveryPaused && holder != _deliveryPause.Holder)
+            return Head(ResultCode.DeliveryPaused);
         _deliveryPause = (holder, Now + durationMs);
         return Head(ResultCode.Ok);
     }

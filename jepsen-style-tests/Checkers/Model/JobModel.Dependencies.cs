@@ -24,8 +24,10 @@ public sealed partial class JobModel
         var missing = new List<string>();
         for (int i = 0; i < sequences.Count; i++)
         {
-            if (Touch(sequences[i]) is null) missing.Add($"{i}");
-            else Hold(DependencyOn(sequences[i]), JobLimits.DependencyHoldMs);
+            if (Touch(sequences[i]) is null)
+                missing.Add($"{i}");
+            else
+                Hold(DependencyOn(sequences[i]), JobLimits.DependencyHoldMs);
         }
 
         return Accept(null, Rows(missing));
@@ -38,34 +40,50 @@ public sealed partial class JobModel
     public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
         foreach ((ulong sequence, ulong number) in jobs)
         {
             Touch(sequence);
             ModelDependency dependency = DependencyOn(sequence);
-            if (dependency.IsFinal) Hold(dependency, 0);
-            else dependency.Links.Add((true, number, from.Value));
-            if (dependency.Status != DependencyStatus.Pending) Send(from);
+            if (dependency.IsFinal)
+                Hold(dependency, 0);
+            else
+                dependency.Links.Add((true, number, from.Value));
+            if (dependency.Status != DependencyStatus.Pending)
+                Send(from);
         }
 
-        if (key is { } given) Received.Add((given.Key, Now));
+        if (key is { } given)
+            Received.Add((given.Key, Now));
         Coverage.Add("jobs that others of another shard depend on", jobs.Count);
         return Accept(key, "");
     }
 
     /// <summary>Applies another shard's report on the status of a job that this shard subscribed to.</summary>
     public string DependencyChanged(
-        ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (Int128 Key, Int128 Body)? key)
+        ulong number,
+        ulong version,
+        DependencyStatus status,
+        bool wasCancelled,
+        string? result,
+        (Int128 Key, Int128 Body)? key
+    )
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
-        if (_dependencies.GetValueOrDefault(number) is { IsInUse: true, IsFinal: false, Job: null } dependency && version > dependency.Version)
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        if (
+            _dependencies.GetValueOrDefault(number) is { IsInUse: true, IsFinal: false, Job: null } dependency
+            && version > dependency.Version
+        )
         {
             dependency.Version = version;
             Change(dependency, status, wasCancelled, result);
         }
 
-        if (key is { } given) Received.Add((given.Key, Now));
+        if (key is { } given)
+            Received.Add((given.Key, Now));
         return Accept(key, "");
     }
 
@@ -79,10 +97,13 @@ public sealed partial class JobModel
         for (int i = 0; i < specs.Count; i++)
         {
             PlainJob spec = specs[i];
-            if (spec.DependsOn.Count == 0) continue;
+            if (spec.DependsOn.Count == 0)
+                continue;
             bool mayBeDuplicate = spec.OnConflict != ConflictChoice.Replace && queue is not null;
-            if (mayBeDuplicate && KeyOf(queue, spec) is { } key && Holder(queue!, key) is not null) continue;
-            if (FirstMissing(spec, earlierJobs: i) is { } missing) rows.Add($"{i} {ResultCode.JobNotFound} {missing.Sequence}");
+            if (mayBeDuplicate && KeyOf(queue, spec) is { } key && Holder(queue!, key) is not null)
+                continue;
+            if (FirstMissing(spec, earlierJobs: i) is { } missing)
+                rows.Add($"{i} {ResultCode.JobNotFound} {missing.Sequence}");
         }
 
         return rows;
@@ -93,7 +114,8 @@ public sealed partial class JobModel
         foreach (Dependency one in spec.DependsOn)
         {
             bool isMissing = one.Slot == 0 ? one.EarlierJob >= earlierJobs : IsOwn(one) && Touch(one.Sequence) is null;
-            if (isMissing) return one;
+            if (isMissing)
+                return one;
         }
 
         return null;
@@ -102,29 +124,36 @@ public sealed partial class JobModel
     private bool IsOwn(Dependency one) => one.Shard < 0 || one.Shard == Shard.Value;
 
     private List<JobId> Resolve(PlainJob spec) =>
-    [
-        .. spec.DependsOn.Select(one => one.Slot == 0 ? new JobId(_earlier[one.EarlierJob].Sequence, Shard, 0)
-            : IsOwn(one) ? new JobId(one.Sequence, Shard, 0)
-            : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot)),
-    ];
+        [
+            .. spec.DependsOn.Select(one =>
+                one.Slot == 0 ? new JobId(_earlier[one.EarlierJob].Sequence, Shard, 0)
+                : IsOwn(one) ? new JobId(one.Sequence, Shard, 0)
+                : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot)
+            ),
+        ];
 
     /// <summary>
     /// Returns the dependencies that a replacement adds to the holder of a key, or null if the holder cannot accept them.
     /// </summary>
     private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
     {
-        if (replacement.DependsOn.Count == 0) return [];
-        if (holder.Dependencies.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure) return null;
+        if (replacement.DependsOn.Count == 0)
+            return [];
+        if (holder.Dependencies.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure)
+            return null;
         List<JobId> added = Resolve(replacement).FindAll(id => !holder.Dependencies.Exists(one => one.Id == id));
         bool mayFormCycle = holder.HasDependents || added.Contains(new JobId(holder.Sequence, Shard, 0));
         bool fits = holder.Dependencies.Count + added.Count <= JobLimits.MaxDependencies;
         return added.Count == 0 || (holder.Attempt == 0 && !mayFormCycle && fits) ? added : null;
     }
 
-    /// <summary>Adds dependencies to a job. Returns the state in which it must end because one has already failed, if any.</summary>
+    /// <summary>
+    /// Adds dependencies to a job. Returns the state in which it must end because one has already failed, if any.
+    /// </summary>
     private JobState? Depend(ModelJob job, List<JobId> ids, bool runsAfterFailure)
     {
-        if (ids.Count == 0) return null;
+        if (ids.Count == 0)
+            return null;
         JobState? end = null;
         job.RunsAfterFailure = runsAfterFailure;
         foreach (JobId id in ids)
@@ -132,17 +161,22 @@ public sealed partial class JobModel
             ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : AddDependency(id, null);
             job.Dependencies.Add(dependency);
             dependency.Dependents.Add(job);
-            if (!dependency.IsFinal) dependency.Links.Add((false, job.Sequence, 0));
+            if (!dependency.IsFinal)
+                dependency.Links.Add((false, job.Sequence, 0));
             JobState? failure = Track(job, dependency);
             end ??= failure;
         }
 
-        foreach (ushort shard in ids.Where(id => id.Shard != Shard).Select(id => id.Shard.Value).Distinct().Order()) Send(new ShardId(shard));
+        foreach (ushort shard in ids.Where(id => id.Shard != Shard).Select(id => id.Shard.Value).Distinct().Order())
+            Send(new ShardId(shard));
         job.AwaitsDependencies = job.Unmet.Count > 0;
-        if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
-        Coverage.Add(end is not null ? "jobs that died at once of what they depend on"
+        if (job.AwaitsDependencies)
+            job.Reason = JobReason.Dependency;
+        Coverage.Add(
+            end is not null ? "jobs that died at once of what they depend on"
             : job.AwaitsDependencies ? "jobs that wait for others"
-            : "jobs that depend on finished ones");
+            : "jobs that depend on finished ones"
+        );
         return end;
     }
 
@@ -152,16 +186,20 @@ public sealed partial class JobModel
     /// </summary>
     private ModelDependency DependencyOn(ulong sequence)
     {
-        if (FindIncludingRemoved(sequence)?.AsDependency is { } shared) return shared;
+        if (FindIncludingRemoved(sequence)?.AsDependency is { } shared)
+            return shared;
         ModelJob? job = Find(sequence);
         ModelDependency dependency = AddDependency(new JobId(sequence, Shard, 0), job);
-        dependency.Status = job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost
+        dependency.Status =
+            job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost
             : !job.State.IsFinished() ? DependencyStatus.Pending
             : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
             : DependencyStatus.Failed;
         dependency.WasCancelled = job?.State == JobState.Cancelled;
-        if (dependency.HasSucceeded) dependency.Result = job!.Result;
-        if (job is not null) job.AsDependency = dependency;
+        if (dependency.HasSucceeded)
+            dependency.Result = job!.Result;
+        if (job is not null)
+            job.AsDependency = dependency;
         return dependency;
     }
 
@@ -174,8 +212,10 @@ public sealed partial class JobModel
 
     private void Hold(ModelDependency dependency, long durationMs)
     {
-        if (dependency.HeldUntil >= Now + durationMs) return;
-        if (dependency.HeldUntil is { } before) _timers.Remove((before, NotifyDependents, dependency.Number, HoldEnds));
+        if (dependency.HeldUntil >= Now + durationMs)
+            return;
+        if (dependency.HeldUntil is { } before)
+            _timers.Remove((before, NotifyDependents, dependency.Number, HoldEnds));
         dependency.HeldUntil = Now + durationMs;
         _timers.Add((Now + durationMs, NotifyDependents, dependency.Number, HoldEnds));
     }

@@ -11,8 +11,10 @@ public sealed partial class JobModel
 
     private void DependencyFinished(ModelJob job, JobState state)
     {
-        if (job.AsDependency is not { } dependency) return;
-        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed
+        if (job.AsDependency is not { } dependency)
+            return;
+        DependencyStatus status =
+            state != JobState.Succeeded ? DependencyStatus.Failed
             : dependency.Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
             : DependencyStatus.Succeeded;
         Change(dependency, status, state == JobState.Cancelled, job.Result);
@@ -21,14 +23,18 @@ public sealed partial class JobModel
     /// <summary>A recorded success is final for existing dependents. Only later dependents wait for the new run.</summary>
     private void DependencyRetried(ModelJob job)
     {
-        if (job.AsDependency is not { } dependency) return;
-        if (dependency.HasSucceeded) job.AsDependency = null;
-        else Change(dependency, DependencyStatus.Pending, dependency.WasCancelled, null);
+        if (job.AsDependency is not { } dependency)
+            return;
+        if (dependency.HasSucceeded)
+            job.AsDependency = null;
+        else
+            Change(dependency, DependencyStatus.Pending, dependency.WasCancelled, null);
     }
 
     private void DependencyLost(ModelJob job)
     {
-        if (job.AsDependency is not { IsFinal: false } dependency) return;
+        if (job.AsDependency is not { IsFinal: false } dependency)
+            return;
         Change(dependency, DependencyStatus.Lost, dependency is { Status: DependencyStatus.Failed, WasCancelled: true }, null);
     }
 
@@ -48,8 +54,10 @@ public sealed partial class JobModel
     {
         dependency.Status = status;
         dependency.WasCancelled = wasCancelled;
-        if (dependency.HasSucceeded) dependency.Result = result;
-        if (dependency.LastNotified is null) _timers.Add((Now, NotifyDependents, dependency.Number, 0));
+        if (dependency.HasSucceeded)
+            dependency.Result = result;
+        if (dependency.LastNotified is null)
+            _timers.Add((Now, NotifyDependents, dependency.Number, 0));
         dependency.LastNotified = (false, 0, 0);
     }
 
@@ -65,8 +73,9 @@ public sealed partial class JobModel
         }
 
         (bool IsRemote, ulong Dependent, int Shard) last = dependency.LastNotified!.Value;
-        (bool IsRemote, ulong Dependent, int Shard) next =
-            dependency.Links.GetViewBetween(last with { Shard = last.Shard + 1 }, (true, ulong.MaxValue, 0)).Min;
+        (bool IsRemote, ulong Dependent, int Shard) next = dependency
+            .Links.GetViewBetween(last with { Shard = last.Shard + 1 }, (true, ulong.MaxValue, 0))
+            .Min;
         if (next == default)
         {
             _timers.Remove(due);
@@ -75,20 +84,33 @@ public sealed partial class JobModel
         }
 
         dependency.LastNotified = next;
-        if (dependency.IsFinal) dependency.Links.Remove(next);
-        if (next.IsRemote) Send(new ShardId((ushort)next.Shard));
-        else Notify(_jobs[next.Dependent], dependency);
+        if (dependency.IsFinal)
+            dependency.Links.Remove(next);
+        if (next.IsRemote)
+            Send(new ShardId((ushort)next.Shard));
+        else
+            Notify(_jobs[next.Dependent], dependency);
     }
 
     private void Notify(ModelJob job, ModelDependency dependency)
     {
         bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
         JobState? end = Track(job, dependency);
-        if (!SettleClaims(job)) return;
+        if (!SettleClaims(job))
+            return;
         if (!job.AwaitsDependencies)
         {
-            if (!hadFailed || dependency.Status is not (DependencyStatus.Pending or DependencyStatus.Succeeded) || !job.EndedByDependency) return;
-            Coverage.Add(MakeReadyAgain(job) == ResultCode.Ok ? "jobs that were retried with their dependency" : "jobs that could not follow their dependency");
+            if (
+                !hadFailed
+                || dependency.Status is not (DependencyStatus.Pending or DependencyStatus.Succeeded)
+                || !job.EndedByDependency
+            )
+                return;
+            Coverage.Add(
+                MakeReadyAgain(job) == ResultCode.Ok
+                    ? "jobs that were retried with their dependency"
+                    : "jobs that could not follow their dependency"
+            );
         }
         else if (end is { } state)
         {
@@ -114,9 +136,13 @@ public sealed partial class JobModel
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {
         bool hadFailed = job.Unmet.Remove(dependency, out DependencyStatus seen) && seen == DependencyStatus.Failed;
-        if (dependency.HasSucceeded || (job.RunsAfterFailure && dependency.Status != DependencyStatus.Pending)) return null;
+        if (dependency.HasSucceeded || (job.RunsAfterFailure && dependency.Status != DependencyStatus.Pending))
+            return null;
         job.Unmet.Add(dependency, dependency.Status);
-        if (dependency.Status == DependencyStatus.Pending) return null;
-        return dependency.WasCancelled && (dependency.Status == DependencyStatus.Failed || !hadFailed) ? JobState.Cancelled : JobState.Dead;
+        if (dependency.Status == DependencyStatus.Pending)
+            return null;
+        return dependency.WasCancelled && (dependency.Status == DependencyStatus.Failed || !hadFailed)
+            ? JobState.Cancelled
+            : JobState.Dead;
     }
 }

@@ -26,10 +26,13 @@ public sealed partial class JobModel
     public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
-        foreach (ModelFollowUp followUp in followUps) EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job);
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        foreach (ModelFollowUp followUp in followUps)
+            EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job);
         TrimAfterFinish(); // a new job may have died immediately
-        if (key is { } given) Received.Add((given.Key, Now));
+        if (key is { } given)
+            Received.Add((given.Key, Now));
         Coverage.Add("jobs follow one of another shard");
         return Accept(key, "");
     }
@@ -42,14 +45,21 @@ public sealed partial class JobModel
         for (int i = 0; i < followUps.Count; i++)
         {
             (string name, PlainJob job) = followUps[i];
-            if (!IsOwn(name)) continue;
-            if (FirstMissing(job, earlierJobs: 0) is not null) return $"{ResultCode.JobNotFound} {i}";
+            if (!IsOwn(name))
+                continue;
+            if (FirstMissing(job, earlierJobs: 0) is not null)
+                return $"{ResultCode.JobNotFound} {i}";
             ModelQueue? queue = Queue(name);
-            bool isTaken = job.Key is not null && followUps.Take(i).Any(earlier => earlier.Queue == name && earlier.Job.Key == job.Key);
-            if (isTaken && job.OnConflict == ConflictChoice.Reject) return $"{ResultCode.UniqueConflict} {i}";
-            if (queue is null && _queues.Count >= Settings.MaxQueues) return $"{ResultCode.TooManyQueues} {i}";
-            if (queue is null || job.Key is null || job.OnConflict != ConflictChoice.Reject) continue;
-            if (Holder(queue, job.Key) is { } holder && holder != succeeding) return $"{ResultCode.UniqueConflict} {i}";
+            bool isTaken =
+                job.Key is not null && followUps.Take(i).Any(earlier => earlier.Queue == name && earlier.Job.Key == job.Key);
+            if (isTaken && job.OnConflict == ConflictChoice.Reject)
+                return $"{ResultCode.UniqueConflict} {i}";
+            if (queue is null && _queues.Count >= Settings.MaxQueues)
+                return $"{ResultCode.TooManyQueues} {i}";
+            if (queue is null || job.Key is null || job.OnConflict != ConflictChoice.Reject)
+                continue;
+            if (Holder(queue, job.Key) is { } holder && holder != succeeding)
+                return $"{ResultCode.UniqueConflict} {i}";
         }
 
         return null;
@@ -72,18 +82,25 @@ public sealed partial class JobModel
     /// </summary>
     private string EnqueueFollowUps(IReadOnlyList<ModelFollowUp> followUps)
     {
-        if (followUps.Count == 0) return "";
+        if (followUps.Count == 0)
+            return "";
         var numbers = new List<string>();
         foreach ((string name, PlainJob job) in followUps)
             numbers.Add(IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), job).Job.Sequence}" : "-");
-        foreach (ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order())
+        foreach (
+            ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order()
+        )
             Send(new ShardId(shard));
 
         Coverage.Add("jobs follow");
         return $" then {string.Join(',', numbers)}";
     }
 
-    private void Send(ShardId to, (ModelJob Job, ModelMove Move)? moved = null, (ModelJob Job, ModelDeadLetter Letter)? dead = null)
+    private void Send(
+        ShardId to,
+        (ModelJob Job, ModelMove Move)? moved = null,
+        (ModelJob Job, ModelDeadLetter Letter)? dead = null
+    )
     {
         var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved, Dead = dead };
         Sent.Add(message);

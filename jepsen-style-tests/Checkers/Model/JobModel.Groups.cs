@@ -18,15 +18,20 @@ public sealed partial class JobModel
 
     /// <summary>Returns whether the job's group allows it to start.</summary>
     private bool MayStart(ModelJob job) =>
-        job.Group is not { } group || job.HasGroupSlot || (HasFreeSlot(job.Queue, group) && FirstWaiting(job.Queue, GroupNumber(group)) is null);
+        job.Group is not { } group
+        || job.HasGroupSlot
+        || (HasFreeSlot(job.Queue, group) && FirstWaiting(job.Queue, GroupNumber(group)) is null);
 
     /// <summary>Returns whether both the job's group and its limits allow it to start.</summary>
     private bool CouldStart(ModelJob job) => MayStart(job) && Limits.HavePermits(job);
 
     private ModelJob? FirstWaiting(ModelQueue queue, long number) =>
-        queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Min is (_, > 0, var sequence) ? _jobs[sequence] : null;
+        queue.Blocked.GetViewBetween((number, 0, 0), (number, long.MaxValue, 0)).Min is (_, > 0, var sequence)
+            ? _jobs[sequence]
+            : null;
 
-    private static bool HasFreeSlot(ModelQueue queue, string group) => queue.GroupSlots.GetValueOrDefault(group) < queue.Settings.GroupConcurrency;
+    private static bool HasFreeSlot(ModelQueue queue, string group) =>
+        queue.GroupSlots.GetValueOrDefault(group) < queue.Settings.GroupConcurrency;
 
     private static void TakeSlot(ModelJob job)
     {
@@ -39,7 +44,8 @@ public sealed partial class JobModel
     /// </summary>
     private bool TryEnterGroup(ModelJob job)
     {
-        if (job.Group is null || job.HasGroupSlot) return true;
+        if (job.Group is null || job.HasGroupSlot)
+            return true;
         if (MayStart(job))
         {
             TakeSlot(job);
@@ -54,7 +60,8 @@ public sealed partial class JobModel
 
     private void LeaveGroupWaitList(ModelJob job)
     {
-        if (job.GroupWaitPosition == 0) return;
+        if (job.GroupWaitPosition == 0)
+            return;
         job.Queue.Blocked.Remove((GroupNumber(job.Group!), job.GroupWaitPosition, job.Sequence));
         job.GroupWaitPosition = 0;
     }
@@ -64,16 +71,19 @@ public sealed partial class JobModel
     /// </summary>
     private void LeaveGroup(ModelJob job)
     {
-        if (!job.HasGroupSlot) return;
+        if (!job.HasGroupSlot)
+            return;
         job.HasGroupSlot = false;
-        if (--job.Queue.GroupSlots[job.Group!] == 0) job.Queue.GroupSlots.Remove(job.Group!);
+        if (--job.Queue.GroupSlots[job.Group!] == 0)
+            job.Queue.GroupSlots.Remove(job.Group!);
         AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
     }
 
     /// <summary>Admits the next waiting job of a group. Returns false if there is none or the group has no free slot.</summary>
     private bool AdmitFromGroup(ModelQueue queue, long number)
     {
-        if (FirstWaiting(queue, number) is not { } next || !HasFreeSlot(queue, next.Group!)) return false;
+        if (FirstWaiting(queue, number) is not { } next || !HasFreeSlot(queue, next.Group!))
+            return false;
         RemoveFromLists(next);
         TakeSlot(next);
         next.Version++;
@@ -85,16 +95,22 @@ public sealed partial class JobModel
 
     private void ScheduleAdmission(ModelQueue queue, long previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= previousConcurrency) return;
-        if (queue.AdmittedThroughGroup is null) _timers.Add((Now, GroupConcurrencyRaised, 0, queue.Number));
+        if (queue.Settings.GroupConcurrency <= previousConcurrency)
+            return;
+        if (queue.AdmittedThroughGroup is null)
+            _timers.Add((Now, GroupConcurrencyRaised, 0, queue.Number));
         queue.AdmittedThroughGroup = 0;
     }
 
     private void AdmitNext(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
     {
-        if (queue.Blocked.GetViewBetween((queue.AdmittedThroughGroup!.Value, long.MaxValue, 0), (long.MaxValue, 0, 0)).Min is (var number, > 0, _))
+        if (
+            queue.Blocked.GetViewBetween((queue.AdmittedThroughGroup!.Value, long.MaxValue, 0), (long.MaxValue, 0, 0)).Min is
+            (var number, > 0, _)
+        )
         {
-            if (!AdmitFromGroup(queue, number)) queue.AdmittedThroughGroup = number;
+            if (!AdmitFromGroup(queue, number))
+                queue.AdmittedThroughGroup = number;
             return;
         }
 
@@ -107,11 +123,14 @@ public sealed partial class JobModel
         var skipped = new List<string?>();
         foreach ((long runAt, ulong sequence) in queue.Scheduled)
         {
-            if (runAt > until || skipped.Count == MaxSkippedAhead) yield break;
+            if (runAt > until || skipped.Count == MaxSkippedAhead)
+                yield break;
             ModelJob job = _jobs[sequence];
             bool wouldOvertake = job is { Group: not null, HasGroupSlot: false } && skipped.Contains(job.Group);
-            if (!wouldOvertake && CouldStart(job)) yield return job;
-            else skipped.Add(job.Group);
+            if (!wouldOvertake && CouldStart(job))
+                yield return job;
+            else
+                skipped.Add(job.Group);
         }
     }
 

@@ -14,10 +14,13 @@ public sealed partial class JobModel
     public string ReceiveMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
-        if (predecessor is { } before && !_receipts.ContainsKey(before)) return Head(ResultCode.WrongState);
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        if (predecessor is { } before && !_receipts.ContainsKey(before))
+            return Head(ResultCode.WrongState);
         string reference = InsertMoved(move);
-        if (key is { } given) Received.Add((given.Key, Now));
+        if (key is { } given)
+            Received.Add((given.Key, Now));
         Coverage.Add("moved jobs of another shard");
         return Accept(key, Rows([reference]));
     }
@@ -29,18 +32,24 @@ public sealed partial class JobModel
     {
         string to = operation.To!;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
-        if (to == job.Queue.Name || job.IsInTransit || isTied) return false;
-        if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues)) return false;
+        if (to == job.Queue.Name || job.IsInTransit || isTied)
+            return false;
+        if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
+            return false;
         long runAt = job.State == JobState.Dead || job.HasGroupSlot ? Now : job.RunAt;
         var move = new ModelMove(to, ViewText.Reference(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = runAt });
-        if (!job.State.IsFinished()) Finish(job, JobState.Cancelled, JobReason.None);
+        if (!job.State.IsFinished())
+            Finish(job, JobState.Cancelled, JobReason.None);
         job.TargetQueue = to;
         RetainAs(job, JobState.Cancelled, job.RemoveAt, movedTo: null);
         job.HasMoved = true;
         _finishedIn = job.Queue;
-        if (IsOwn(to)) job.MovedTo = InsertMoved(move);
-        else Send(ShardOf(to), (job, move));
-        if (!IsOwn(to)) operation.LastMessage = Sent[^1];
+        if (IsOwn(to))
+            job.MovedTo = InsertMoved(move);
+        else
+            Send(ShardOf(to), (job, move));
+        if (!IsOwn(to))
+            operation.LastMessage = Sent[^1];
         return true;
     }
 

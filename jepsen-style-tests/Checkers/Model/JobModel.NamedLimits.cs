@@ -25,10 +25,13 @@ public sealed partial class JobModel
     public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known))
+            return known;
         bool isNew = Limits.Get(name) is null;
-        if (isNew && limit is null) return Head(ResultCode.LimitNotFound);
-        if (isNew && Limits.Count >= JobLimits.MaxLimitSettings) return Head(ResultCode.LimitsFull);
+        if (isNew && limit is null)
+            return Head(ResultCode.LimitNotFound);
+        if (isNew && Limits.Count >= JobLimits.MaxLimitSettings)
+            return Head(ResultCode.LimitsFull);
         Limits.Set(name, limit);
         return Accept(key, limit is null ? "" : Rows([ResultText.Limit(isNew, name, limit, Limits.Running(name))]));
     }
@@ -40,15 +43,17 @@ public sealed partial class JobModel
     public string TextOf(ModelQueue queue)
     {
         ArgumentNullException.ThrowIfNull(queue);
-        IEnumerable<ModelJob> firsts = queue.Limited.GroupBy(place => (place.Priority, place.IsNew))
+        IEnumerable<ModelJob> firsts = queue
+            .Limited.GroupBy(place => (place.Priority, place.IsNew))
             .Select(places => _jobs[places.MinBy(place => place.Turn).Sequence])
             .Concat(queue.Ready.Where(line => line.Count > 0).Select(line => line.First!.Value));
-        IEnumerable<(string Limit, long Jobs)> ofJobs = queue.Limited.SelectMany(place => _jobs[place.Sequence].Limits)
+        IEnumerable<(string Limit, long Jobs)> ofJobs = queue
+            .Limited.SelectMany(place => _jobs[place.Sequence].Limits)
             .CountBy(name => name)
             .OrderBy(limit => (-limit.Value, GroupNumber(limit.Key)))
             .Select(limit => (limit.Key, (long)limit.Value));
-        IEnumerable<(string Limit, long Jobs)> heldBy = queue.Settings.DefaultLimits
-            .Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
+        IEnumerable<(string Limit, long Jobs)> heldBy = queue
+            .Settings.DefaultLimits.Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
             .UnionBy(ofJobs, held => held.Limit)
             .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit));
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10));
@@ -64,26 +69,32 @@ public sealed partial class JobModel
 
     private void LeaveLimited(ModelJob job)
     {
-        if (job.Queue.Nominee == job) Withdraw(job.Queue);
-        if (job.LimitedEntry is { } place) job.Queue.Limited.Remove(place);
+        if (job.Queue.Nominee == job)
+            Withdraw(job.Queue);
+        if (job.LimitedEntry is { } place)
+            job.Queue.Limited.Remove(place);
         job.LimitedEntry = null;
     }
 
     /// <summary>Returns the ready jobs with limits that all have capacity, in delivery order.</summary>
-    private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) => queue.Limited
-        .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
-        .Select(place => _jobs[place.Sequence])
-        .Where(job => Limits.HavePermits(job));
+    private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) =>
+        queue
+            .Limited.OrderBy(place => (place.Priority, place.IsNew, place.Turn))
+            .Select(place => _jobs[place.Sequence])
+            .Where(job => Limits.HavePermits(job));
 
     /// <summary>Returns the next job to deliver, or null if there is none.</summary>
     private ModelJob? NextReady(ModelQueue queue)
     {
-        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee)) return nominee;
+        if (queue is { IsNomineeOvertaken: true, Nominee: { } nominee } && Limits.HavePermits(nominee))
+            return nominee;
         ModelJob? free = FreeOfLimits(queue).FirstOrDefault();
         ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
-        if (free is null || other is null) return free ?? other;
+        if (free is null || other is null)
+            return free ?? other;
         return ReadyOrderOf(free).CompareTo(ReadyOrderOf(other)) < 0 ? free : other;
     }
 
-    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) ReadyOrderOf(ModelJob job) => (-job.Priority, !job.WasRequeued, job.RunAt, job.Sequence);
+    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) ReadyOrderOf(ModelJob job) =>
+        (-job.Priority, !job.WasRequeued, job.RunAt, job.Sequence);
 }

@@ -15,7 +15,8 @@ public sealed partial class JobModel
     /// <summary>Every operation that was ever accepted, in order.</summary>
     public List<ModelOperation> AllOperations { get; } = [];
 
-    private bool OperationsAreFull => _running.Count >= JobLimits.MaxRunningOperations || _operations.Count >= Settings.MaxOperations;
+    private bool OperationsAreFull =>
+        _running.Count >= JobLimits.MaxRunningOperations || _operations.Count >= Settings.MaxOperations;
 
     /// <summary>Returns the operation, or null if it never existed or has expired.</summary>
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);
@@ -24,9 +25,12 @@ public sealed partial class JobModel
     public string PurgeOrRedrive(string name, bool isPurge, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: isPurge)) return known;
-        if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
-        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
+        if (TryRespondFromKey(key, out string known, finishes: isPurge))
+            return known;
+        if (Queue(name) is not { } queue)
+            return Head(ResultCode.QueueNotFound);
+        if (OperationsAreFull)
+            return Head(ResultCode.OperationsFull);
         ModelOperation operation = isPurge
             ? Begin(CommandType.Purge, BulkAction.Delete, queue, new ModelFilter())
             : Begin(CommandType.Redrive, BulkAction.Retry, queue, new ModelFilter { States = [JobState.Dead] });
@@ -40,11 +44,15 @@ public sealed partial class JobModel
     public string DeleteQueue(string name, bool force, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
-        if (Queue(name) is not { } queue) return Head(ResultCode.QueueNotFound);
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        if (Queue(name) is not { } queue)
+            return Head(ResultCode.QueueNotFound);
         bool hasWork = queue.Unfinished > 0;
-        if (hasWork && !force) return Head(ResultCode.WrongState);
-        if (OperationsAreFull) return Head(ResultCode.OperationsFull);
+        if (hasWork && !force)
+            return Head(ResultCode.WrongState);
+        if (OperationsAreFull)
+            return Head(ResultCode.OperationsFull);
         Coverage.Add(hasWork ? "deleted queues with work" : "deleted queues");
         queue.IsPaused = false;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
@@ -78,19 +86,25 @@ public sealed partial class JobModel
         _operations.Add(operation.Number, operation);
         AllOperations.Add(operation);
         _running.Add(operation);
-        foreach (ModelOperation running in _running) running.MaxConcurrent = Math.Max(running.MaxConcurrent, _running.Count);
+        foreach (ModelOperation running in _running)
+            running.MaxConcurrent = Math.Max(running.MaxConcurrent, _running.Count);
         return operation;
     }
 
     public string Retry(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known)) return known;
+        if (TryRespondFromKey(key, out string known))
+            return known;
         ModelJob? job = Touch(sequence);
-        if (job is null) return Head(ResultCode.JobNotFound);
-        if (ifVersion is { } version && version != job.Version) return Head(ResultCode.VersionMismatch);
-        if (job.State == JobState.Blocked) return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
-        if (!job.State.IsFinished()) return Head(ResultCode.WrongState);
+        if (job is null)
+            return Head(ResultCode.JobNotFound);
+        if (ifVersion is { } version && version != job.Version)
+            return Head(ResultCode.VersionMismatch);
+        if (job.State == JobState.Blocked)
+            return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
+        if (!job.State.IsFinished())
+            return Head(ResultCode.WrongState);
         string label = $"retry by hand of {job.State}";
         ResultCode code = MakeReadyAgain(job);
         Coverage.Add(code == ResultCode.Ok ? label : $"{label}, refused");
@@ -106,9 +120,12 @@ public sealed partial class JobModel
         foreach ((ulong number, ulong sequence) in steps)
         {
             // A step for a job that is not selected is ignored, so the store's state then differs from the model's.
-            if (Operation(number) is not { DoneAt: null } operation) continue;
-            if (sequence == 0) EndOperation(operation);
-            else if (operation.Pending.Contains(sequence)) Process(operation, _jobs[sequence]);
+            if (Operation(number) is not { DoneAt: null } operation)
+                continue;
+            if (sequence == 0)
+                EndOperation(operation);
+            else if (operation.Pending.Contains(sequence))
+                Process(operation, _jobs[sequence]);
         }
 
         foreach (ModelQueue queue in _queues.Values.Where(IsGone).ToList())
@@ -122,8 +139,14 @@ public sealed partial class JobModel
     /// Returns whether a queue can be removed automatically because it has no jobs, held keys, settings or pending work.
     /// </summary>
     private bool IsGone(ModelQueue queue) =>
-        queue.Enqueued > 0 && queue.Counts.All(count => count == 0) && queue.KeysHeld == 0 && queue.Settings.IsEmpty
-        && !queue.IsPaused && !queue.IsTrimming && queue.AdmittedThroughGroup is null && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
+        queue.Enqueued > 0
+        && queue.Counts.All(count => count == 0)
+        && queue.KeysHeld == 0
+        && queue.Settings.IsEmpty
+        && !queue.IsPaused
+        && !queue.IsTrimming
+        && queue.AdmittedThroughGroup is null
+        && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
     /// <summary>
     /// Ends an operation. Jobs that the store omitted are processed now, so that the omission shows as a difference from the
@@ -134,7 +157,11 @@ public sealed partial class JobModel
         foreach (ModelJob job in operation.Selected.Where(job => !job.IsRemoved && operation.Pending.Contains(job.Sequence)))
             Process(operation, job);
         operation.DoneAt = Index;
-        foreach (ModelOperation done in _running.FindAll(one => one.DoneAt is not null && !_running.Exists(other => Overrules(one, other))))
+        foreach (
+            ModelOperation done in _running.FindAll(one =>
+                one.DoneAt is not null && !_running.Exists(other => Overrules(one, other))
+            )
+        )
         {
             _running.Remove(done);
             _timers.Add((Now + Settings.DefaultKeepMs, OperationExpires, done.Number, 0));
@@ -145,16 +172,21 @@ public sealed partial class JobModel
     /// A cancel prevents earlier retries and redrives from reviving matching jobs for as long as those operations run.
     /// </summary>
     private static bool Overrules(ModelOperation cancel, ModelOperation retry) =>
-        cancel.Action == BulkAction.Cancel && retry is { Action: BulkAction.Retry, DoneAt: null } && retry.Number < cancel.Number
+        cancel.Action == BulkAction.Cancel
+        && retry is { Action: BulkAction.Retry, DoneAt: null }
+        && retry.Number < cancel.Number
         && (cancel.Queue is null || retry.Queue is null || cancel.Queue == retry.Queue);
 
     private void Delete(ModelJob job)
     {
-        if (job.State == JobState.Leased) EndLease(job, "deletion");
-        if (job.WindowEnd is null) ReleaseKey(job);
+        if (job.State == JobState.Leased)
+            EndLease(job, "deletion");
+        if (job.WindowEnd is null)
+            ReleaseKey(job);
         if (!job.State.IsFinished())
         {
-            if (job.AwaitsDependencies) job.Reason = JobReason.None;
+            if (job.AwaitsDependencies)
+                job.Reason = JobReason.None;
             job.AwaitsDependencies = false;
             job.State = JobState.Cancelled;
         }
@@ -170,13 +202,18 @@ public sealed partial class JobModel
     /// </summary>
     private ResultCode MakeReadyAgain(ModelJob job)
     {
-        if (job.MovedTo is not null || job.HasMoved || job.IsInTransit) return ResultCode.WrongState;
-        if (job.Unmet.ContainsValue(DependencyStatus.Lost)) return ResultCode.WrongState;
+        if (job.MovedTo is not null || job.HasMoved || job.IsInTransit)
+            return ResultCode.WrongState;
+        if (job.Unmet.ContainsValue(DependencyStatus.Lost))
+            return ResultCode.WrongState;
         bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
         bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
-        if (takesKey && Holder(job.Queue, job.Key!) is not null) return ResultCode.UniqueConflict;
-        if (job.IsRemoved) return ResultCode.JobNotFound;
-        if (takesKey) TakeKey(job);
+        if (takesKey && Holder(job.Queue, job.Key!) is not null)
+            return ResultCode.UniqueConflict;
+        if (job.IsRemoved)
+            return ResultCode.JobNotFound;
+        if (takesKey)
+            TakeKey(job);
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
         job.Attempt = 0;
@@ -189,8 +226,10 @@ public sealed partial class JobModel
         job.Result = job.Progress = null;
         DependencyRetried(job);
         job.AwaitsDependencies = job.Unmet.Count > 0;
-        if (job.AwaitsDependencies) job.Reason = JobReason.Dependency;
-        if (job.AwaitsDependencies) Coverage.Add("jobs that wait for others once more");
+        if (job.AwaitsDependencies)
+            job.Reason = JobReason.Dependency;
+        if (job.AwaitsDependencies)
+            Coverage.Add("jobs that wait for others once more");
         WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);

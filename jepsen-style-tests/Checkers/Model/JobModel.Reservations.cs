@@ -19,21 +19,29 @@ public sealed partial class JobModel
     private void Nominate(ModelQueue queue)
     {
         bool hasLimits = queue.Settings.DefaultLimits.Count > 0;
-        if (!hasLimits && !queue.Limited.Any(place => _jobs[place.Sequence].Limits.Count > 1)) return;
-        ModelJob? limited = queue.Limited.DistinctBy(place => place.Line)
+        if (!hasLimits && !queue.Limited.Any(place => _jobs[place.Sequence].Limits.Count > 1))
+            return;
+        ModelJob? limited = queue
+            .Limited.DistinctBy(place => place.Line)
             .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
             .Select(place => _jobs[place.Sequence])
             .Where(job => hasLimits || job.Limits.Count > 1)
             .Take(MaxLinesExamined)
             .FirstOrDefault(MayClaim);
         ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(MayClaim).MinBy(RankOf);
-        if (nominee != queue.Nominee) Withdraw(queue);
+        if (nominee != queue.Nominee)
+            Withdraw(queue);
         queue.Nominee = nominee;
-        if (nominee is null) return;
+        if (nominee is null)
+            return;
         ModelJob[] rivals =
-            [.. PermitsOf(nominee).Select(name => Limits.ClaimOn(name)?.Job).OfType<ModelJob>().Where(job => job != nominee)];
-        if (rivals.Any(rival => Precedes(rival, nominee))) return;
-        foreach (ModelJob rival in rivals) DropClaims(rival);
+        [
+            .. PermitsOf(nominee).Select(name => Limits.ClaimOn(name)?.Job).OfType<ModelJob>().Where(job => job != nominee),
+        ];
+        if (rivals.Any(rival => Precedes(rival, nominee)))
+            return;
+        foreach (ModelJob rival in rivals)
+            DropClaims(rival);
         Claim(nominee, Now + ClaimMs);
     }
 
@@ -42,8 +50,10 @@ public sealed partial class JobModel
     {
         foreach (string name in job.AllLimits)
         {
-            if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasPermit(name)) continue;
-            if (!Precedes(claim.Job, job) || PermitsOf(job).Length >= PermitsOf(claim.Job).Length) continue;
+            if (Limits.ClaimOn(name) is not { ReservesSlot: false } claim || Limits.HasPermit(name))
+                continue;
+            if (!Precedes(claim.Job, job) || PermitsOf(job).Length >= PermitsOf(claim.Job).Length)
+                continue;
             Coverage.Add("jobs for which permits were reserved");
             claim.Job.Queue.IsNomineeOvertaken = true;
             Claim(claim.Job, claim.UntilMs);
@@ -67,7 +77,8 @@ public sealed partial class JobModel
 
     private void Withdraw(ModelQueue queue)
     {
-        if (queue.Nominee is { } nominee) DropClaims(nominee);
+        if (queue.Nominee is { } nominee)
+            DropClaims(nominee);
         (queue.Nominee, queue.IsNomineeOvertaken) = (null, false);
     }
 
@@ -82,7 +93,8 @@ public sealed partial class JobModel
     /// </summary>
     private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
     {
-        if (before.SequenceEqual(queue.Settings.DefaultLimits)) return;
+        if (before.SequenceEqual(queue.Settings.DefaultLimits))
+            return;
         Withdraw(queue);
         foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.IsRemoved))
         {

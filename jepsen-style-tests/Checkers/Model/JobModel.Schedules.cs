@@ -28,15 +28,19 @@ public sealed partial class JobModel
     {
         Last = new ModelEffect();
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
-        if (created) _schedules.Add(name, schedule = new ModelSchedule { Name = name });
-        bool sameTimes = !created && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs);
+        if (created)
+            _schedules.Add(name, schedule = new ModelSchedule { Name = name });
+        bool sameTimes =
+            !created
+            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs);
         schedule!.Spec = spec;
         if (!sameTimes)
         {
             schedule.Times.Clear();
             UpdateTimer(schedule);
             schedule.Number = ++_sequence;
-            if (created) schedule.FirstNumber = schedule.Number;
+            if (created)
+                schedule.FirstNumber = schedule.Number;
             schedule.KnownThrough = Now;
         }
 
@@ -46,8 +50,10 @@ public sealed partial class JobModel
     public string Pause(string name, bool paused, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: paused)) return known;
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
+        if (TryRespondFromKey(key, out string known, finishes: paused))
+            return known;
+        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
+            return Head(ResultCode.ScheduleNotFound);
         schedule.Paused = paused;
         return Accept(key, Rows([schedule.ToString()]));
     }
@@ -55,7 +61,8 @@ public sealed partial class JobModel
     public string DeleteSchedule(string name)
     {
         Last = new ModelEffect();
-        if (!_schedules.Remove(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
+        if (!_schedules.Remove(name, out ModelSchedule? schedule))
+            return Head(ResultCode.ScheduleNotFound);
         schedule.Times.Clear();
         UpdateTimer(schedule);
         return Accept(null, "");
@@ -65,8 +72,10 @@ public sealed partial class JobModel
     public string RunSchedule(string name, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known)) return known;
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule)) return Head(ResultCode.ScheduleNotFound);
+        if (TryRespondFromKey(key, out string known))
+            return known;
+        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
+            return Head(ResultCode.ScheduleNotFound);
         (ResultCode code, string rows) = EnqueueFor(schedule, Now);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
@@ -77,9 +86,14 @@ public sealed partial class JobModel
     /// </summary>
     public void AddOccurrences(string name, ulong number, long after, IEnumerable<long> times)
     {
-        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule) || (schedule.Number, schedule.KnownThrough) != (number, after)) return;
+        if (
+            !_schedules.TryGetValue(name, out ModelSchedule? schedule)
+            || (schedule.Number, schedule.KnownThrough) != (number, after)
+        )
+            return;
         schedule.Times.AddRange(times.Take(MaxKnownTimes - schedule.Times.Count));
-        if (schedule.Times.Count > 0) schedule.KnownThrough = schedule.Times[^1];
+        if (schedule.Times.Count > 0)
+            schedule.KnownThrough = schedule.Times[^1];
         UpdateTimer(schedule);
     }
 
@@ -90,8 +104,10 @@ public sealed partial class JobModel
     private void UpdateTimer(ModelSchedule schedule)
     {
         long? wanted = schedule.Times.Count > 1 ? schedule.Times[0] : null;
-        if (schedule.TimerAt is { } before) _timers.Remove((before, ScheduleIsDue, schedule.Number, 0));
-        if (wanted is { } time) _timers.Add((time, ScheduleIsDue, schedule.Number, 0));
+        if (schedule.TimerAt is { } before)
+            _timers.Remove((before, ScheduleIsDue, schedule.Number, 0));
+        if (wanted is { } time)
+            _timers.Add((time, ScheduleIsDue, schedule.Number, 0));
         schedule.TimerAt = wanted;
     }
 
@@ -100,18 +116,23 @@ public sealed partial class JobModel
         long time = schedule.Times[0];
         schedule.Times.RemoveAt(0);
         UpdateTimer(schedule);
-        if (schedule.Paused) return;
+        if (schedule.Paused)
+            return;
         bool isMissed = Now - time > MissedAfterMs;
         bool isNextMissed = Now - schedule.Times[0] > MissedAfterMs;
-        if (isMissed && (schedule.Spec.Missed == MissedChoice.Skip || (schedule.Spec.Missed == MissedChoice.One && isNextMissed))) return;
-        if (schedule.Spec.SkipsOverlap && _jobs.Values.Any(job => IsUnfinishedOf(schedule, job))) return;
+        if (isMissed && (schedule.Spec.Missed == MissedChoice.Skip || (schedule.Spec.Missed == MissedChoice.One && isNextMissed)))
+            return;
+        if (schedule.Spec.SkipsOverlap && _jobs.Values.Any(job => IsUnfinishedOf(schedule, job)))
+            return;
         ModelEffect lastOfCommand = Last;
         bool wasFull = StateIsFull;
         StateIsFull = FireCodes.TryDequeue(out ResultCode storeCode) && storeCode == ResultCode.StateFull;
         (ResultCode code, _) = EnqueueFor(schedule, time);
-        if (code != ResultCode.Ok) (schedule.ErrorAt, schedule.Error) = (Now, code);
+        if (code != ResultCode.Ok)
+            (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        if (code != ResultCode.Ok) RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
+        if (code != ResultCode.Ok)
+            RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
     }
 
     /// <summary>
@@ -127,7 +148,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         (ResultCode Code, string Rows) done = EnqueueAll(schedule.Spec.Queue, single: true, [schedule.Spec.Job]);
         _firing = null;
-        if (done.Code != ResultCode.Ok) return done;
+        if (done.Code != ResultCode.Ok)
+            return done;
         schedule.Last = Last.Enqueued[0].Job;
         return done;
     }

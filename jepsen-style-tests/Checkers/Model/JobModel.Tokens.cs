@@ -5,26 +5,30 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Commands that present a lease token.</summary>
 public sealed partial class JobModel
 {
-    public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => EndLeases(items, key, "ack", (job, item) =>
-    {
-        EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
-        job.Version--;
-        job.Result = item.Text;
-        job.Queue.Succeeded++;
-        Finish(job, JobState.Succeeded, JobReason.None);
-    });
+    public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "ack", (job, item) =>
+        {
+            EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
+            job.Version--;
+            job.Result = item.Text;
+            job.Queue.Succeeded++;
+            Finish(job, JobState.Succeeded, JobReason.None);
+        });
 
-    public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) => EndLeases(items, key, "nack", (job, item) =>
-    {
-        EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
-        if (!EndsWithFailure(job, item.Dead)) BackOff(job, item.DelayMs);
-    });
+    public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "nack", (job, item) =>
+        {
+            EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
+            if (!EndsWithFailure(job, item.Dead))
+                BackOff(job, item.DelayMs);
+        });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0));
 
     /// <summary>Returns leases on behalf of the node that requested them. Clients cannot send this command.</summary>
-    public string Revoke(IReadOnlyList<ModelItem> items) => EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
+    public string Revoke(IReadOnlyList<ModelItem> items) =>
+        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
@@ -58,7 +62,8 @@ public sealed partial class JobModel
     public string Extend(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
@@ -72,9 +77,12 @@ public sealed partial class JobModel
                 OnJobChanged(job);
             }
 
-            rows.Add(live
-                ? $"ExtendRow {{ Status = Ok, ExpiresAtMs = {job!.LeaseEnd}, RemainingMs = {job.LeaseEnd - Now}, CancelRequested = {job.CancelRequested} }}"
-                : "ExtendRow { Status = LeaseLost, ExpiresAtMs = 0, RemainingMs = 0, CancelRequested = False }");
+            rows.Add(
+                live
+                    ? $"ExtendRow {{ Status = Ok, ExpiresAtMs = {job!.LeaseEnd}, RemainingMs = {job.LeaseEnd - Now}, "
+                        + $"CancelRequested = {job.CancelRequested} }}"
+                    : "ExtendRow { Status = LeaseLost, ExpiresAtMs = 0, RemainingMs = 0, CancelRequested = False }"
+            );
         }
 
         return Accept(key, Rows(rows), isRepeatable: true);
@@ -83,14 +91,24 @@ public sealed partial class JobModel
     /// <summary>
     /// Ends leases with a verb. If the idempotency key is known, returns the original response and changes nothing.
     /// </summary>
-    private string EndLeases(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key, string verb, Action<ModelJob, ModelItem> end)
+    private string EndLeases(
+        IReadOnlyList<ModelItem> items,
+        (Int128 Key, Int128 Body)? key,
+        string verb,
+        Action<ModelJob, ModelItem> end
+    )
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: true)) return known;
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
-            if (item.FollowUps.Count > 0 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _) && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal)
+            if (
+                item.FollowUps.Count > 0
+                && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
+                && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal
+            )
             {
                 Last.Statuses.Add(TokenStatus.Refused);
                 rows.Add($"Refused {refusal}");
@@ -131,7 +149,8 @@ public sealed partial class JobModel
             // A job that was pulled ahead waits for its original due time again.
             if (delayMs == 0)
                 Coverage.Add($"{by} ahead of its time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}");
-            if (delayMs == 0 && job.BorrowsGroupSlot) LeaveGroup(job);
+            if (delayMs == 0 && job.BorrowsGroupSlot)
+                LeaveGroup(job);
             WaitUntil(job, delayMs > 0 ? Now + delayMs : job.RunAt, retry: false);
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
@@ -148,13 +167,17 @@ public sealed partial class JobModel
     /// </summary>
     private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
     {
-        if (!IsTokenValid(token, verb, out job, out bool isLate)) return false;
-        if (!isLate) return true;
+        if (!IsTokenValid(token, verb, out job, out bool isLate))
+            return false;
+        if (!isLate)
+            return true;
         Coverage.Add($"late {verb} of {job!.State}");
         RestoreLease(job);
-        if (verb == "extend") Resumed?.Invoke(job);
+        if (verb == "extend")
+            Resumed?.Invoke(job);
         // The expiry of the lease has already been counted as a failure in the totals.
-        if (verb == "nack") job.Queue.Failed--;
+        if (verb == "nack")
+            job.Queue.Failed--;
         return true;
     }
 
@@ -162,12 +185,18 @@ public sealed partial class JobModel
     {
         isLate = false;
         job = Touch(token.Job.Sequence);
-        if (job is null || job.Fence != token.Fence) return false;
-        if (job.State == JobState.Leased) return true;
-        bool allowsLateCall = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
-        if (!allowsLateCall || job.EndedBy != Expiry) return false;
+        if (job is null || job.Fence != token.Fence)
+            return false;
+        if (job.State == JobState.Leased)
+            return true;
+        bool allowsLateCall =
+            job.State is JobState.Scheduled or JobState.Ready
+            || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
+        if (!allowsLateCall || job.EndedBy != Expiry)
+            return false;
         isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HavePermits(job, starts: false) && job.LatestEnd > Now);
-        if (!isLate) Coverage.Add("late extend without a free slot or time");
+        if (!isLate)
+            Coverage.Add("late extend without a free slot or time");
         return isLate;
     }
 
@@ -195,6 +224,7 @@ public sealed partial class JobModel
     /// </summary>
     private static void InvalidateExpiredToken(ModelJob job)
     {
-        if (job.EndedBy == Expiry) job.EndedBy = null;
+        if (job.EndedBy == Expiry)
+            job.EndedBy = null;
     }
 }

@@ -4,11 +4,26 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     /// <summary>Returns a job in these queues that a lease request could be granted now, or null if there is none.</summary>
-    public ModelJob? FindLeasable(IEnumerable<string> names, long pullAhead) => names.Select(Queue).OfType<ModelQueue>().Where(queue => LeasesLeft(queue) > 0)
-        .SelectMany(queue => queue.Ready.SelectMany(line => line).Where(job => Limits.HavePermits(job))
-            .Concat(FreeOfLimits(queue))
-            .Concat(queue.Retries.TakeWhile(retry => retry.RunAt <= Now).Select(retry => _jobs[retry.Sequence]).Where(CouldStart))
-            .Concat(queue.Scheduled.TakeWhile(job => job.RunAt <= Now).Select(job => _jobs[job.Sequence]).Where(CouldStart))
-            .Concat(PullAheadCandidates(queue, Now + pullAhead)))
-        .FirstOrDefault(job => !IsClaimed(job) && !(job.DiesAt <= Now));
+    public ModelJob? FindLeasable(IEnumerable<string> names, long pullAhead) =>
+        names
+            .Select(Queue)
+            .OfType<ModelQueue>()
+            .Where(queue => LeasesLeft(queue) > 0)
+            .SelectMany(queue =>
+                queue
+                    .Ready.SelectMany(line => line)
+                    .Where(job => Limits.HavePermits(job))
+                    .Concat(FreeOfLimits(queue))
+                    .Concat(
+                        queue
+                            .Retries.TakeWhile(retry => retry.RunAt <= Now)
+                            .Select(retry => _jobs[retry.Sequence])
+                            .Where(CouldStart)
+                    )
+                    .Concat(
+                        queue.Scheduled.TakeWhile(job => job.RunAt <= Now).Select(job => _jobs[job.Sequence]).Where(CouldStart)
+                    )
+                    .Concat(PullAheadCandidates(queue, Now + pullAhead))
+            )
+            .FirstOrDefault(job => !IsClaimed(job) && !(job.DiesAt <= Now));
 }

@@ -93,7 +93,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>The time at which the next timer or operation step is due.</summary>
     public long NextDue => HasRunningOperations ? Math.Min(Now, NextTimerAt) : NextTimerAt;
 
-    private long NextTimerAt => _timers.Count == 0 || _timers.Min.Time == ModelJob.RetainUntilMoved ? long.MaxValue : _timers.Min.Time;
+    private long NextTimerAt =>
+        _timers.Count == 0 || _timers.Min.Time == ModelJob.RetainUntilMoved ? long.MaxValue : _timers.Min.Time;
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
@@ -102,7 +103,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// A reader that waits for the job to finish gets this snapshot if the job is removed before the response is sent, by this
     /// entry or by a later one that the node applies in the same batch.
     /// </remarks>
-    public JobShot? SnapshotAtFinish(ulong sequence) => _finishedSnapshots.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
+    public JobShot? SnapshotAtFinish(ulong sequence) =>
+        _finishedSnapshots.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
 
     private JobShot? JustFinished(ModelJob job) =>
         job.State.IsFinished() && job.FinishedIn == Index
@@ -138,7 +140,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         _timerBudget = MaxTimersPerEntry;
         _finishedSnapshots.Clear();
         FireDueTimers();
-        if (HasTimerBacklog) Backlog.Entries++;
+        if (HasTimerBacklog)
+            Backlog.Entries++;
     }
 
     /// <summary>
@@ -189,21 +192,35 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
         Settings = settings;
-        if (!keepsOther) return;
-        foreach (ModelQueue queue in _queues.Values) TrimLater(queue);
+        if (!keepsOther)
+            return;
+        foreach (ModelQueue queue in _queues.Values)
+            TrimLater(queue);
     }
 
     private void FireTimer(ModelJob job, int kind)
     {
         switch (kind)
         {
-            case LeaseEnds when !SettleClaims(job): break;
-            case Dies when !SettleClaims(job) || job.DiesAt is null: break;
-            case LeaseEnds: ExpireLease(job); break;
-            case Dies: Finish(job, JobState.Dead, JobReason.Expired); break;
-            case BecomesDueAt: BecomesDue(job); break;
-            case WindowEnds: ReleaseKey(job); break;
-            default: RemoveJob(job); break;
+            case LeaseEnds when !SettleClaims(job):
+                break;
+            case Dies when !SettleClaims(job) || job.DiesAt is null:
+                break;
+            case LeaseEnds:
+                ExpireLease(job);
+                break;
+            case Dies:
+                Finish(job, JobState.Dead, JobReason.Expired);
+                break;
+            case BecomesDueAt:
+                BecomesDue(job);
+                break;
+            case WindowEnds:
+                ReleaseKey(job);
+                break;
+            default:
+                RemoveJob(job);
+                break;
         }
 
         OnJobChanged(job);
@@ -216,9 +233,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// </summary>
     private ModelJob? Touch(ulong sequence)
     {
-        if (Kept(sequence) is not { } job || !SettleClaims(job)) return null;
-        if (HasTimerBacklog) Backlog.Calls++;
-        if (HasTimerBacklog) Settle(job);
+        if (Kept(sequence) is not { } job || !SettleClaims(job))
+            return null;
+        if (HasTimerBacklog)
+            Backlog.Calls++;
+        if (HasTimerBacklog)
+            Settle(job);
         return Find(sequence);
     }
 
@@ -230,11 +250,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         while (true)
         {
-            int? over = job.State == JobState.Leased && job.LeaseEnd <= Now ? LeaseEnds
+            int? over =
+                job.State == JobState.Leased && job.LeaseEnd <= Now ? LeaseEnds
                 : job.DiesAt <= Now ? Dies
                 : job.State.IsFinished() && !job.IsRemoved && job.RemoveAt <= Now ? RetentionEnds
                 : null;
-            if (over is not { } kind) return;
+            if (over is not { } kind)
+                return;
             FireTimer(job, kind);
         }
     }
@@ -252,21 +274,26 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         JobState? counted = job.IsRemoved ? null : job.State;
         if (counted != job.Counted)
         {
-            if (job.Counted is { } before) job.Queue.Counts[(int)before]--;
-            if (counted is { } after) job.Queue.Counts[(int)after]++;
+            if (job.Counted is { } before)
+                job.Queue.Counts[(int)before]--;
+            if (counted is { } after)
+                job.Queue.Counts[(int)after]++;
             job.Counted = counted;
         }
 
         (long At, bool Retrying)? linedUp = job.State == JobState.Scheduled ? (job.RunAt, job.Retrying) : null;
-        if (linedUp == job.ScheduledEntry) return;
+        if (linedUp == job.ScheduledEntry)
+            return;
         LeaveSchedule(job);
-        if (linedUp is { } at) job.Queue.Waiting(at.Retrying).Add((at.At, job.Sequence));
+        if (linedUp is { } at)
+            job.Queue.Waiting(at.Retrying).Add((at.At, job.Sequence));
         job.ScheduledEntry = linedUp;
     }
 
     private static void LeaveSchedule(ModelJob job)
     {
-        if (job.ScheduledEntry is { } old) job.Queue.Waiting(old.Retrying).Remove((old.At, job.Sequence));
+        if (job.ScheduledEntry is { } old)
+            job.Queue.Waiting(old.Retrying).Remove((old.At, job.Sequence));
         job.ScheduledEntry = null;
     }
 
@@ -274,9 +301,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         ref long booked = ref job.Timers[kind];
         long wanted = time ?? long.MaxValue;
-        if (booked == wanted) return;
-        if (booked != long.MaxValue) _timers.Remove((booked, kind, job.Sequence, 0));
-        if (wanted != long.MaxValue) _timers.Add((wanted, kind, job.Sequence, 0));
+        if (booked == wanted)
+            return;
+        if (booked != long.MaxValue)
+            _timers.Remove((booked, kind, job.Sequence, 0));
+        if (wanted != long.MaxValue)
+            _timers.Add((wanted, kind, job.Sequence, 0));
         booked = wanted;
     }
 
@@ -292,9 +322,15 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         bool tookTooLong = job.LeaseEnd == job.LatestEnd;
         AttemptOutcome outcome = tookTooLong ? AttemptOutcome.Failed : AttemptOutcome.Expired;
-        EndAttempt(job, tookTooLong ? "timeout" : Expiry, job.CancelRequested ? AttemptOutcome.Cancelled : outcome, tookTooLong ? "timeout" : "lease expired");
+        EndAttempt(
+            job,
+            tookTooLong ? "timeout" : Expiry,
+            job.CancelRequested ? AttemptOutcome.Cancelled : outcome,
+            tookTooLong ? "timeout" : "lease expired"
+        );
         job.RunAtBeforeExpiry = job.RunAt;
-        if (!EndsWithFailure(job, dead: false)) BackOff(job);
+        if (!EndsWithFailure(job, dead: false))
+            BackOff(job);
     }
 
     private void BackOff(ModelJob job, long? delayMs = null) =>
@@ -316,17 +352,23 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
         LinkedList<ModelJob> list = job.Queue.Ready[job.Priority];
         LinkedListNode<ModelJob>? successor = list.First;
-        while (successor is { Value.WasRequeued: true } && successor.Value.RequeueOrder.CompareTo(job.RequeueOrder) < 0) successor = successor.Next;
-        if (successor is null) list.AddLast(job.ListNode);
-        else list.AddBefore(successor, job.ListNode);
+        while (successor is { Value.WasRequeued: true } && successor.Value.RequeueOrder.CompareTo(job.RequeueOrder) < 0)
+            successor = successor.Next;
+        if (successor is null)
+            list.AddLast(job.ListNode);
+        else
+            list.AddBefore(successor, job.ListNode);
     }
 
     private void AppendToReady(ModelJob job)
     {
-        if (!TryEnterGroup(job)) return;
+        if (!TryEnterGroup(job))
+            return;
         job.State = JobState.Ready;
-        if (job.Limits.Count > 0) EnterLimited(job);
-        else job.Queue.Ready[job.Priority].AddLast(job.ListNode);
+        if (job.Limits.Count > 0)
+            EnterLimited(job);
+        else
+            job.Queue.Ready[job.Priority].AddLast(job.ListNode);
     }
 
     /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
@@ -354,9 +396,12 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         job.Queue.Failed++;
         job.Version--;
-        if (job.CancelRequested) Finish(job, JobState.Cancelled, JobReason.None);
-        else if (dead) Finish(job, JobState.Dead, JobReason.Nacked);
-        else if (job.Attempt >= job.MaxAttempts) Finish(job, JobState.Dead, JobReason.Attempts);
+        if (job.CancelRequested)
+            Finish(job, JobState.Cancelled, JobReason.None);
+        else if (dead)
+            Finish(job, JobState.Dead, JobReason.Nacked);
+        else if (job.Attempt >= job.MaxAttempts)
+            Finish(job, JobState.Dead, JobReason.Attempts);
         else
         {
             job.Version++;
@@ -380,14 +425,19 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.Version++;
         job.FinishedAt = Now;
         job.FinishedIn = Index;
-        job.RemoveAt = Now + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
-        if (job.WindowEnd is null) ReleaseKey(job);
+        job.RemoveAt =
+            Now
+            + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
+        if (job.WindowEnd is null)
+            ReleaseKey(job);
         (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.ListNode);
-        if (_finishedIn is { } other && other != job.Queue) TrimLater(other);
+        if (_finishedIn is { } other && other != job.Queue)
+            TrimLater(other);
         _finishedIn = job.Queue;
         OnJobChanged(job);
         job.SnapshotAtEnd = job.Dependencies.Count > 0 ? job.Snapshot(withPayload: true) : null;
-        if (state == JobState.Dead) MoveDead(job);
+        if (state == JobState.Dead)
+            MoveDead(job);
     }
 
     /// <summary>
@@ -396,28 +446,34 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// </summary>
     private void TrimAfterFinish()
     {
-        if (_finishedIn is not { } queue) return;
+        if (_finishedIn is not { } queue)
+            return;
         _finishedIn = null;
-        if (KeepsTooMany(queue)) RemoveOldest(queue);
+        if (KeepsTooMany(queue))
+            RemoveOldest(queue);
         TrimLater(queue);
     }
 
     private void TrimLater(ModelQueue queue)
     {
-        if (queue.IsTrimming || !KeepsTooMany(queue)) return;
+        if (queue.IsTrimming || !KeepsTooMany(queue))
+            return;
         queue.IsTrimming = true;
         _timers.Add((Now, Trims, 0, queue.Number));
     }
 
     private void ContinueTrimming(ModelQueue queue, (long Time, int Kind, ulong Sequence, Int128 Key) due)
     {
-        if (KeepsTooMany(queue)) RemoveOldest(queue);
-        if (KeepsTooMany(queue)) return;
+        if (KeepsTooMany(queue))
+            RemoveOldest(queue);
+        if (KeepsTooMany(queue))
+            return;
         _timers.Remove(due);
         queue.IsTrimming = false;
     }
 
-    private bool KeepsTooMany(ModelQueue queue) => queue.Finished.Count > (queue.Settings.KeepFinished ?? Settings.DefaultKeepFinished);
+    private bool KeepsTooMany(ModelQueue queue) =>
+        queue.Finished.Count > (queue.Settings.KeepFinished ?? Settings.DefaultKeepFinished);
 
     private void RemoveOldest(ModelQueue queue)
     {
@@ -428,7 +484,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void RemoveJob(ModelJob job)
     {
-        if (JustFinished(job) is { } snapshot) _finishedSnapshots[job.Sequence] = snapshot;
+        if (JustFinished(job) is { } snapshot)
+            _finishedSnapshots[job.Sequence] = snapshot;
         Unlink(job);
         job.IsRemoved = true;
         RemoveFromLists(job);
@@ -476,7 +533,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void ReleaseKey(ModelJob job)
     {
-        if (!job.HoldsKey) return;
+        if (!job.HoldsKey)
+            return;
         job.HoldsKey = false;
         job.Queue.KeysHeld--;
         _holders.Remove((job.Queue, job.Key!));
@@ -487,15 +545,24 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private static string? KeyOf(ModelQueue? queue, PlainJob spec)
     {
-        if (spec.Key is not null || queue is null || !queue.Settings.UniqueBy) return spec.Key;
-        if (spec.PayloadKind != PayloadKind.Json) return "[null]";
+        if (spec.Key is not null || queue is null || !queue.Settings.UniqueBy)
+            return spec.Key;
+        if (spec.PayloadKind != PayloadKind.Json)
+            return "[null]";
         using JsonDocument document = JsonDocument.Parse(spec.Payload!);
         bool has = document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("k", out _);
         return has ? $"[{document.RootElement.GetProperty("k").GetRawText()}]" : "[null]";
     }
 
     /// <summary>The stored outcome of the first request with an idempotency key.</summary>
-    private sealed record KeyRecord(Int128 Body, long Until, long Index, string Rows, List<(ulong Sequence, ulong Fence)>? Leases, ModelEffect Effect)
+    private sealed record KeyRecord(
+        Int128 Body,
+        long Until,
+        long Index,
+        string Rows,
+        List<(ulong Sequence, ulong Fence)>? Leases,
+        ModelEffect Effect
+    )
     {
         /// <summary>The number of leases that have not ended.</summary>
         public int ActiveLeaseCount { get; set; }

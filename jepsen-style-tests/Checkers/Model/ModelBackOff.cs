@@ -16,7 +16,8 @@ public static class ModelBackOff
     private const long Million = 1_000_000;
 
     /// <summary>The policy that applies if neither the job nor its queue sets one.</summary>
-    public static RetryPolicy BuiltIn { get; } = new(BackoffKind.Exponential, BaseMs: 5_000, MaxMs: 3_600_000, JitterPpm: 200_000);
+    public static RetryPolicy BuiltIn { get; } =
+        new(BackoffKind.Exponential, BaseMs: 5_000, MaxMs: 3_600_000, JitterPpm: 200_000);
 
     /// <summary>Returns the shortest possible backoff, without jitter.</summary>
     public static long MinMs(RetryPolicy policy, long attempt)

@@ -24,5 +24,6 @@ public sealed class ModelBacklog
         Keys += other.Keys;
     }
 
-    public override string ToString() => $"{Entries} entries, affecting {Leases} lease requests, {Calls} calls on jobs and {Keys} enqueues with a unique key";
+    public override string ToString() =>
+        $"{Entries} entries, affecting {Leases} lease requests, {Calls} calls on jobs and {Keys} enqueues with a unique key";
 }

@@ -17,9 +17,11 @@ public sealed class ModelCoverage
     {
         ArgumentNullException.ThrowIfNull(other);
         InterleavedCommands += other.InterleavedCommands;
-        foreach ((string what, long jobs) in other._jobs) Add(what, jobs);
+        foreach ((string what, long jobs) in other._jobs)
+            Add(what, jobs);
     }
 
     public override string ToString() =>
-        $"{string.Join("; ", _jobs.Select(pair => $"{pair.Key} {pair.Value}"))}; {InterleavedCommands} client commands were interleaved with the steps of an operation";
+        $"{string.Join("; ", _jobs.Select(pair => $"{pair.Key} {pair.Value}"))}; "
+        + $"{InterleavedCommands} client commands were interleaved with the steps of an operation";
 }

@@ -10,7 +10,13 @@ namespace RaftQueue.Checkers.Model;
 /// <param name="Attempts">The job's most recent attempts.</param>
 /// <param name="Job">The fields of the new job.</param>
 public sealed record ModelDeadLetter(
-    string Queue, string Origin, JobReason Reason, IReadOnlyList<ulong> DiedIn, IReadOnlyList<ModelAttempt> Attempts, PlainJob Job)
+    string Queue,
+    string Origin,
+    JobReason Reason,
+    IReadOnlyList<ulong> DiedIn,
+    IReadOnlyList<ModelAttempt> Attempts,
+    PlainJob Job
+)
 {
     public static ModelDeadLetter Of(ModelJob job)
     {
@@ -21,7 +27,8 @@ public sealed record ModelDeadLetter(
             job.Reason,
             [.. job.DiedIn, HashOf(job.Queue.Name)],
             [.. job.Attempts.TakeLast(JobLimits.RetainedAttempts)],
-            job.Copy());
+            job.Copy()
+        );
     }
 
     public static ulong HashOf(string queue) => Jobs.Structures.StableHash.Hash64(System.Text.Encoding.UTF8.GetBytes(queue));

@@ -2,7 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>What a shard knows about a job that others depend on. It outlives the job for as long as anything refers to it.</summary>
+/// <summary>
+/// What a shard knows about a job that others depend on. It outlives the job for as long as anything refers to it.
+/// </summary>
 /// <param name="number">Unique within the shard.</param>
 /// <param name="id">The job; the slot is 0 for a job of the same shard.</param>
 /// <param name="job">The job itself, if it belongs to the same shard and existed.</param>
@@ -48,8 +50,11 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
     {
         ArgumentNullException.ThrowIfNull(dependent);
         bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
-        JobState? state = HasSucceeded ? JobState.Succeeded
-            : Status != DependencyStatus.Pending || isReleased ? WasCancelled ? JobState.Cancelled : JobState.Dead
+        JobState? state =
+            HasSucceeded ? JobState.Succeeded
+            : Status != DependencyStatus.Pending || isReleased
+                ? WasCancelled ? JobState.Cancelled
+                    : JobState.Dead
             : job is { Queue.IsDeleted: false } ? job.State
             : null;
         bool isMet = HasSucceeded || (dependent.RunsAfterFailure && Status != DependencyStatus.Pending);

@@ -72,32 +72,36 @@ public sealed record ModelFilter
         };
     }
 
-    public JobFilter Encoded() => new()
-    {
-        Queue = Utf8(Queue),
-        States = States.Aggregate(0, (states, state) => states | (1 << (int)state)),
-        Type = Utf8(Type),
-        UniqueKey = Utf8(Key),
-        Worker = Utf8(Worker),
-        Tags = EncodedTags(),
-        CreatedAfterMs = CreatedAfter,
-        CreatedBeforeMs = CreatedBefore,
-        Retrying = Retrying,
-        Group = Utf8(Group),
-    };
+    public JobFilter Encoded() =>
+        new()
+        {
+            Queue = Utf8(Queue),
+            States = States.Aggregate(0, (states, state) => states | (1 << (int)state)),
+            Type = Utf8(Type),
+            UniqueKey = Utf8(Key),
+            Worker = Utf8(Worker),
+            Tags = EncodedTags(),
+            CreatedAfterMs = CreatedAfter,
+            CreatedBeforeMs = CreatedBefore,
+            Retrying = Retrying,
+            Group = Utf8(Group),
+        };
 
     public override string ToString() =>
-        $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags [{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group}";
+        $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags "
+        + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group}";
 
     private static byte[] Utf8(string? text) => text is null ? [] : Encoding.UTF8.GetBytes(text);
 
     private byte[] EncodedTags()
     {
-        if (Tags.Length == 0) return [];
+        if (Tags.Length == 0)
+            return [];
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         writer.WriteArrayHeader(Tags.Length);
-        foreach (string tag in Tags) writer.WriteString(tag);
+        foreach (string tag in Tags)
+            writer.WriteString(tag);
         return buffer.WrittenSpan.ToArray();
     }
 }

@@ -8,13 +8,15 @@ namespace RaftQueue.Checkers.Model;
 public sealed record ModelFollowUp(string Queue, PlainJob Job)
 {
     /// <inheritdoc cref="RequestedJob.Payload"/>
-    public string PayloadText => Job.Payload is null ? "" : ViewText.PayloadText(Job.PayloadKind, Encoding.UTF8.GetBytes(Job.Payload));
+    public string PayloadText =>
+        Job.Payload is null ? "" : ViewText.PayloadText(Job.PayloadKind, Encoding.UTF8.GetBytes(Job.Payload));
 
     /// <summary>Encodes follow-ups in the command format. Returns an empty array if there are none.</summary>
     public static byte[] Encode(IReadOnlyList<ModelFollowUp> followUps)
     {
         ArgumentNullException.ThrowIfNull(followUps);
-        if (followUps.Count == 0) return [];
+        if (followUps.Count == 0)
+            return [];
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         writer.WriteArrayHeader(followUps.Count);

@@ -87,7 +87,8 @@ public sealed class ModelJob
         set
         {
             field = value;
-            if (value is not null) _everAsDependency.Add(value);
+            if (value is not null)
+                _everAsDependency.Add(value);
         }
     }
 
@@ -95,8 +96,11 @@ public sealed class ModelJob
     public bool HasDependents => _everAsDependency.Exists(dependency => dependency.IsInUse);
 
     /// <summary>The first jobs in the same shard that are still subscribed to this job.</summary>
-    public string Dependents => string.Join(
-        ' ', (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MaxShownDependents).Select(link => link.Dependent));
+    public string Dependents =>
+        string.Join(
+            ' ',
+            (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MaxShownDependents).Select(link => link.Dependent)
+        );
 
     /// <summary>The value of <see cref="Dependents"/> when the job last finished.</summary>
     public string DependentsAtEnd { get; set; } = "";
@@ -228,43 +232,48 @@ public sealed class ModelJob
 
     public ModelJob() => ListNode = new LinkedListNode<ModelJob>(this);
 
-    public JobShot Snapshot(bool withPayload) => new()
-    {
-        Sequence = Sequence,
-        Queue = Queue.Name,
-        Content = PlainContent.Text(Spec.Content, withLists: withPayload),
-        State = State,
-        Reason = HeldBackBy is null ? Reason : JobReason.Limit,
-        Priority = Priority,
-        Attempt = Attempt,
-        MaxAttempts = MaxAttempts,
-        Runs = Runs,
-        Version = Version,
-        CreatedAt = CreatedAt,
-        RunAt = RunAt,
-        StartedAt = StartedAt,
-        FinishedAt = FinishedAt,
-        UniqueKey = Key,
-        PayloadKind = PayloadKind,
-        Payload = withPayload ? Payload : null,
-        ContentType = ContentType,
-        Result = Result,
-        Progress = Progress,
-        Error = EndedByDependency ? DependencyError() : Error(),
-        CancelRequested = CancelRequested,
-        Attempts = string.Join(";", Attempts.TakeLast(10).Select(a =>
-            ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))),
-        Lease = State == JobState.Leased ? $"{Worker}/{Fence}/{LeaseEnd}" : null,
-        Schedule = Schedule,
-        ScheduledFor = ScheduledFor,
-        Origin = Origin,
-        MovedTo = MovedTo,
-        Group = Group,
-        Limits = string.Join(' ', Limits),
-        HeldBackBy = HeldBackBy,
-        Dependencies = withPayload ? string.Join("; ", Dependencies.Select(one => one.TextFor(this))) : "",
-        Dependents = withPayload ? Dependents : "",
-    };
+    public JobShot Snapshot(bool withPayload) =>
+        new()
+        {
+            Sequence = Sequence,
+            Queue = Queue.Name,
+            Content = PlainContent.Text(Spec.Content, withLists: withPayload),
+            State = State,
+            Reason = HeldBackBy is null ? Reason : JobReason.Limit,
+            Priority = Priority,
+            Attempt = Attempt,
+            MaxAttempts = MaxAttempts,
+            Runs = Runs,
+            Version = Version,
+            CreatedAt = CreatedAt,
+            RunAt = RunAt,
+            StartedAt = StartedAt,
+            FinishedAt = FinishedAt,
+            UniqueKey = Key,
+            PayloadKind = PayloadKind,
+            Payload = withPayload ? Payload : null,
+            ContentType = ContentType,
+            Result = Result,
+            Progress = Progress,
+            Error = EndedByDependency ? DependencyError() : Error(),
+            CancelRequested = CancelRequested,
+            Attempts = string.Join(
+                ";",
+                Attempts
+                    .TakeLast(10)
+                    .Select(a => ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))
+            ),
+            Lease = State == JobState.Leased ? $"{Worker}/{Fence}/{LeaseEnd}" : null,
+            Schedule = Schedule,
+            ScheduledFor = ScheduledFor,
+            Origin = Origin,
+            MovedTo = MovedTo,
+            Group = Group,
+            Limits = string.Join(' ', Limits),
+            HeldBackBy = HeldBackBy,
+            Dependencies = withPayload ? string.Join("; ", Dependencies.Select(one => one.TextFor(this))) : "",
+            Dependents = withPayload ? Dependents : "",
+        };
 
     /// <summary>
     /// Returns the job as it appears in the response to a command that changed it, without a large payload or result.
@@ -283,22 +292,23 @@ public sealed class ModelJob
     /// Returns the fields that a dead letter or a moved job keeps: everything that the producer set, except the due time and the
     /// expiry.
     /// </summary>
-    public PlainJob Copy() => new()
-    {
-        Payload = Payload,
-        Bytes = PayloadKind == PayloadKind.Bytes,
-        ContentType = ContentType,
-        Content = Spec.Content,
-        Priority = Priority,
-        Group = Group,
-        Limits = Limits,
-        Key = Key,
-        MaxAttempts = Given.MaxAttempts,
-        Retry = Given.Retry,
-        TimeoutMs = Given.TimeoutMs,
-        KeepMs = Given.KeepMs,
-        KeepDeadMs = Given.KeepDeadMs,
-    };
+    public PlainJob Copy() =>
+        new()
+        {
+            Payload = Payload,
+            Bytes = PayloadKind == PayloadKind.Bytes,
+            ContentType = ContentType,
+            Content = Spec.Content,
+            Priority = Priority,
+            Group = Group,
+            Limits = Limits,
+            Key = Key,
+            MaxAttempts = Given.MaxAttempts,
+            Retry = Given.Retry,
+            TimeoutMs = Given.TimeoutMs,
+            KeepMs = Given.KeepMs,
+            KeepDeadMs = Given.KeepDeadMs,
+        };
 
     private string DependencyError()
     {
@@ -306,12 +316,20 @@ public sealed class ModelJob
             .Where(pair => pair.Value != DependencyStatus.Pending)
             .OrderBy(pair => (pair.Value != DependencyStatus.Lost, pair.Key.Number))
             .FirstOrDefault();
-        if (failed is null) return "a dependency had failed";
-        string what = seen == DependencyStatus.Lost ? "no longer exists" : failed.WasCancelled ? "was cancelled" : "died";
+        if (failed is null)
+            return "a dependency had failed";
+        string what =
+            seen == DependencyStatus.Lost ? "no longer exists"
+            : failed.WasCancelled ? "was cancelled"
+            : "died";
         return $"dependency {failed.Id.Sequence} {what}";
     }
 
-    private string? Error() => Attempts.TakeLast(10).Reverse()
-        .TakeWhile(a => a.Outcome is not (AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled))
-        .Select(a => a.Error).FirstOrDefault(e => e is not null);
+    private string? Error() =>
+        Attempts
+            .TakeLast(10)
+            .Reverse()
+            .TakeWhile(a => a.Outcome is not (AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled))
+            .Select(a => a.Error)
+            .FirstOrDefault(e => e is not null);
 }

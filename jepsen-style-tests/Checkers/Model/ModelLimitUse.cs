@@ -25,7 +25,8 @@ public sealed class ModelLimitUse
     public bool HasStart(Limit limit, long now, int reserved)
     {
         ArgumentNullException.ThrowIfNull(limit);
-        if (limit.Rate is not { } rate) return true;
+        if (limit.Rate is not { } rate)
+            return true;
         return _starts.Since(now - rate.PerMs) + reserved < rate.Permits
             && ((Int128)(rate.Burst - reserved) * rate.PerMs) - Owed(rate, now) >= rate.PerMs;
     }
@@ -36,7 +37,8 @@ public sealed class ModelLimitUse
         if (starts && limit?.Rate is { } rate)
         {
             // The rate's history is discarded after the limit has been unused for perMs.
-            if (Running == 0 && now - rate.PerMs > _lastStart) (_starts, _owed) = (new ModelStarts(), 0);
+            if (Running == 0 && now - rate.PerMs > _lastStart)
+                (_starts, _owed) = (new ModelStarts(), 0);
             _owed = Owed(rate, now) + rate.PerMs;
             _owedAt = _lastStart = now;
             _starts.Add(now, rate.PerMs);
@@ -48,5 +50,8 @@ public sealed class ModelLimitUse
     public void Release() => Running--;
 
     private Int128 Owed(RateLimit rate, long now) =>
-        Int128.Max(0, Int128.Min(_owed, (Int128)rate.Burst * rate.PerMs) - ((Int128)(now - _owedAt) * (rate.Permits + (rate.Permits / 4))));
+        Int128.Max(
+            0,
+            Int128.Min(_owed, (Int128)rate.Burst * rate.PerMs) - ((Int128)(now - _owedAt) * (rate.Permits + (rate.Permits / 4)))
+        );
 }

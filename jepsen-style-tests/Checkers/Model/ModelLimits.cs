@@ -23,21 +23,29 @@ public sealed class ModelLimits
     /// <summary>Sets a limit, or removes it if <paramref name="limit"/> is null.</summary>
     public void Set(string name, Limit? limit)
     {
-        if (limit is null) _settings.Remove(name);
-        else _settings[name] = limit;
+        if (limit is null)
+            _settings.Remove(name);
+        else
+            _settings[name] = limit;
         Claims.Clear();
     }
 
     /// <summary>Returns the effective setting for a name, taking wildcards into account.</summary>
-    public Limit? For(string name) => Get(name)
-        ?? _settings.Where(set => set.Key.EndsWith('*') && name.StartsWith(set.Key[..^1], StringComparison.Ordinal)).OrderBy(set => set.Key.Length).LastOrDefault().Value;
+    public Limit? For(string name) =>
+        Get(name)
+        ?? _settings
+            .Where(set => set.Key.EndsWith('*') && name.StartsWith(set.Key[..^1], StringComparison.Ordinal))
+            .OrderBy(set => set.Key.Length)
+            .LastOrDefault()
+            .Value;
 
     /// <summary>Returns whether the limit has a permit for a job.</summary>
     /// <param name="job">The job, which may use a permit that is reserved for it; null for any job.</param>
     /// <param name="starts">False if the job only continues, so that the rate does not apply.</param>
     public bool HasPermit(string name, ModelJob? job = null, bool starts = true)
     {
-        if (For(name) is not { } limit) return true;
+        if (For(name) is not { } limit)
+            return true;
         ModelClaim? claim = ClaimOn(name) is { } any && any.Job != job ? any : null;
         return UseOf(name).HasSlot(limit, claim is { ReservesSlot: true } ? 1 : 0)
             && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
@@ -67,13 +75,15 @@ public sealed class ModelLimits
     public void Take(IReadOnlyList<string> names, bool starts)
     {
         ArgumentNullException.ThrowIfNull(names);
-        foreach (string name in names) UseOf(name).Take(For(name), Now, starts);
+        foreach (string name in names)
+            UseOf(name).Take(For(name), Now, starts);
     }
 
     public void Release(IReadOnlyList<string> names)
     {
         ArgumentNullException.ThrowIfNull(names);
-        foreach (string name in names) UseOf(name).Release();
+        foreach (string name in names)
+            UseOf(name).Release();
     }
 
     /// <summary>Returns the number of leased jobs that use the limit.</summary>
@@ -81,7 +91,8 @@ public sealed class ModelLimits
 
     private ModelLimitUse UseOf(string name)
     {
-        if (!_uses.TryGetValue(name, out ModelLimitUse? use)) _uses.Add(name, use = new ModelLimitUse());
+        if (!_uses.TryGetValue(name, out ModelLimitUse? use))
+            _uses.Add(name, use = new ModelLimitUse());
         return use;
     }
 }

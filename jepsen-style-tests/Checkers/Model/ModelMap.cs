@@ -27,7 +27,8 @@ public sealed class ModelMap
     public static ModelMap OfPairs(string[] pairs)
     {
         var map = new ModelMap();
-        foreach (string[] pair in pairs.Chunk(2)) map.Set(pair[0], pair[1]);
+        foreach (string[] pair in pairs.Chunk(2))
+            map.Set(pair[0], pair[1]);
         return map;
     }
 
@@ -36,7 +37,8 @@ public sealed class ModelMap
 
     private ModelMap Add(string name, object? value)
     {
-        if (value is not null) Set(name, value);
+        if (value is not null)
+            Set(name, value);
         return this;
     }
 
@@ -49,14 +51,18 @@ public sealed class ModelMap
         var merged = new ModelMap();
         if (target is not null)
         {
-            foreach ((string name, object? value) in target._fields) merged._fields[name] = value;
+            foreach ((string name, object? value) in target._fields)
+                merged._fields[name] = value;
         }
 
         foreach ((string name, object? value) in patch._fields)
         {
-            if (value is null) merged._fields.Remove(name);
-            else if (value is ModelMap inner) merged._fields[name] = Merge(merged[name] as ModelMap, inner);
-            else merged._fields[name] = value;
+            if (value is null)
+                merged._fields.Remove(name);
+            else if (value is ModelMap inner)
+                merged._fields[name] = Merge(merged[name] as ModelMap, inner);
+            else
+                merged._fields[name] = value;
         }
 
         return merged;
@@ -97,7 +103,8 @@ public sealed class ModelMap
             default:
                 string[] strings = (string[])value;
                 writer.WriteArrayHeader(strings.Length);
-                foreach (string text in strings) writer.WriteString(text);
+                foreach (string text in strings)
+                    writer.WriteString(text);
                 break;
         }
     }
@@ -107,7 +114,10 @@ public sealed class ModelMap
     {
         var text = new StringBuilder("{");
         foreach ((string name, object? value) in _fields)
-            text.Append(name).Append(':').Append(value is string[] strings ? $"[{string.Join(',', strings)}]" : value).Append(' ');
+            text.Append(name)
+                .Append(':')
+                .Append(value is string[] strings ? $"[{string.Join(',', strings)}]" : value)
+                .Append(' ');
         return text.Append('}').ToString();
     }
 

@@ -9,7 +9,8 @@ public sealed class ModelQueue
     public ModelSettings Settings { get; } = new();
 
     /// <summary>The ready jobs in delivery order, with one list per priority. Released jobs come first.</summary>
-    public LinkedList<ModelJob>[] Ready { get; } = [.. Enumerable.Range(0, JobLimits.MaxPriority + 1).Select(_ => new LinkedList<ModelJob>())];
+    public LinkedList<ModelJob>[] Ready { get; } =
+    [.. Enumerable.Range(0, JobLimits.MaxPriority + 1).Select(_ => new LinkedList<ModelJob>())];
 
     /// <summary>
     /// The ready jobs with named limits, in the order in which a purge finds them. Within a wait list, released jobs come first,
@@ -101,8 +102,10 @@ public sealed class ModelQueue
     {
         bool scheduled = IsDue(Scheduled, now);
         bool retry = IsDue(Retries, now);
-        if (!scheduled && !retry) return null;
-        if (!retry || (scheduled && Scheduled.Min.CompareTo(Retries.Min) < 0)) return Scheduled.Min.Sequence;
+        if (!scheduled && !retry)
+            return null;
+        if (!retry || (scheduled && Scheduled.Min.CompareTo(Retries.Min) < 0))
+            return Scheduled.Min.Sequence;
         return Retries.Min.Sequence;
     }
 
@@ -118,6 +121,7 @@ public sealed class ModelQueue
     internal bool IsNomineeOvertaken { get; set; }
 
     internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>
-        ViewText.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused) + ViewText.HeldBy(heldBy)
+        ViewText.Queue(Name, Counts, oldestReadyAt, Enqueued, Succeeded, Failed, Retries.Count, IsPaused)
+        + ViewText.HeldBy(heldBy)
         + Settings;
 }

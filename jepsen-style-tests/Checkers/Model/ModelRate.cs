@@ -49,7 +49,8 @@ public sealed class ModelRate
     /// <summary>Returns the time at which the next job may start, or null if one may start now.</summary>
     public long? NextAt(long now)
     {
-        if (Left(now) > 0) return null;
+        if (Left(now) > 0)
+            return null;
         Int128 missing = Int128.Max(0, _perMs - Saved(now));
         return Math.Max(now + (long)((missing + Pace - 1) / Pace), _starts.Newest(_permits) + _perMs + 1 ?? 0);
     }

@@ -14,14 +14,18 @@ public sealed class ModelRequests
     /// <summary>Returns whether the number was marked and is still within the window.</summary>
     public bool IsMarked(Incarnation origin, ulong number) =>
         _origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known)
-        && known.Applied.Contains(number) && known.Highest - number < Window;
+        && known.Applied.Contains(number)
+        && known.Highest - number < Window;
 
     /// <summary>Marks a number as applied. Returns false if it already counts as applied.</summary>
     public bool TryMark(Incarnation origin, ulong number)
     {
-        if (!_origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known)) known = (0, []);
-        if (number <= known.Highest && known.Highest - number >= Window) return false;
-        if (!known.Applied.Add(number)) return false;
+        if (!_origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known))
+            known = (0, []);
+        if (number <= known.Highest && known.Highest - number >= Window)
+            return false;
+        if (!known.Applied.Add(number))
+            return false;
         _origins[origin] = (Math.Max(known.Highest, number), known.Applied);
         return true;
     }

@@ -34,9 +34,21 @@ public sealed class ModelSchedule
     /// <summary>The time of the schedule's timer in the model.</summary>
     internal long? TimerAt { get; set; }
 
-    public override string ToString() => Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? 0, ErrorAt, Error);
+    public override string ToString() =>
+        Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? 0, ErrorAt, Error);
 
     internal static string Text(
-        string name, ulong number, string? cron, long? everyMs, bool paused, long through, IEnumerable<long> times, ulong last, long? errorAt, ResultCode error) =>
-        $"{name} {number} {cron}{everyMs} paused:{paused} through {through} [{string.Join(",", times)}] last {last} error {errorAt} {error}";
+        string name,
+        ulong number,
+        string? cron,
+        long? everyMs,
+        bool paused,
+        long through,
+        IEnumerable<long> times,
+        ulong last,
+        long? errorAt,
+        ResultCode error
+    ) =>
+        $"{name} {number} {cron}{everyMs} paused:{paused} through {through} [{string.Join(",", times)}] last {last} "
+        + $"error {errorAt} {error}";
 }

@@ -7,7 +7,16 @@ public sealed class ModelSettings
 {
     /// <summary>The names of the numeric defaults.</summary>
     public static readonly string[] DefaultNames =
-        ["priority", "delayMs", "maxAttempts", "keepMs", "keepDeadMs", "leaseMs", "expireAfterMs", "timeoutMs"];
+    [
+        "priority",
+        "delayMs",
+        "maxAttempts",
+        "keepMs",
+        "keepDeadMs",
+        "leaseMs",
+        "expireAfterMs",
+        "timeoutMs",
+    ];
 
     private ModelMap _map = new();
     private ModelMap? _defaults;
@@ -59,16 +68,17 @@ public sealed class ModelSettings
     internal static string Text(ModelMap map) => map.IsEmpty ? "" : $" settings {map}";
 
     /// <summary>Omitted fields take their values from the built-in policy.</summary>
-    private static RetryPolicy Policy(ModelMap map) => ModelBackOff.BuiltIn with
-    {
-        Backoff = map["backoff"] switch
+    private static RetryPolicy Policy(ModelMap map) =>
+        ModelBackOff.BuiltIn with
         {
-            "linear" => BackoffKind.Linear,
-            "fixed" => BackoffKind.Fixed,
-            _ => BackoffKind.Exponential,
-        },
-        BaseMs = map["baseMs"] as long? ?? ModelBackOff.BuiltIn.BaseMs,
-        MaxMs = map["maxMs"] as long? ?? ModelBackOff.BuiltIn.MaxMs,
-        JitterPpm = (int)(map["jitterPpm"] as long? ?? ModelBackOff.BuiltIn.JitterPpm),
-    };
+            Backoff = map["backoff"] switch
+            {
+                "linear" => BackoffKind.Linear,
+                "fixed" => BackoffKind.Fixed,
+                _ => BackoffKind.Exponential,
+            },
+            BaseMs = map["baseMs"] as long? ?? ModelBackOff.BuiltIn.BaseMs,
+            MaxMs = map["maxMs"] as long? ?? ModelBackOff.BuiltIn.MaxMs,
+            JitterPpm = (int)(map["jitterPpm"] as long? ?? ModelBackOff.BuiltIn.JitterPpm),
+        };
 }

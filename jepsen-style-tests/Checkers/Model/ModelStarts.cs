@@ -27,7 +27,8 @@ public sealed class ModelStarts
 
         if (_buckets.Count == MaxBuckets)
         {
-            int next = Enumerable.Range(1, MaxBuckets - 1)
+            int next = Enumerable
+                .Range(1, MaxBuckets - 1)
                 .Where(index => GapBefore(index) <= length || _buckets[index].Last < now - span)
                 .MinBy(index => GapBefore(index) * 1_024 / (now - _buckets[index - 1].Last));
             _buckets[next] = (_buckets[next].Last, _buckets[next].Count + _buckets[next - 1].Count);
@@ -45,7 +46,8 @@ public sealed class ModelStarts
         for (int index = _buckets.Count - 1; index >= 0; index--)
         {
             count -= _buckets[index].Count;
-            if (count <= 0) return _buckets[index].Last;
+            if (count <= 0)
+                return _buckets[index].Last;
         }
 
         return null;

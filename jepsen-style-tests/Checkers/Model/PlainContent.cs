@@ -12,7 +12,8 @@ public static class PlainContent
     public static ModelMap Read(ReadOnlySpan<byte> encoded)
     {
         var map = new ModelMap();
-        for (var reader = new JobContent.Reader(encoded); reader.MoveNext();) map.Set(reader.Field.Name, ModelMap.ReadValue(reader.Value));
+        for (var reader = new JobContent.Reader(encoded); reader.MoveNext(); )
+            map.Set(reader.Field.Name, ModelMap.ReadValue(reader.Value));
         return map;
     }
 
@@ -23,7 +24,8 @@ public static class PlainContent
         int start = JobContent.Begin(buffer);
         foreach (ContentField field in ContentField.All)
         {
-            if (content[field.Name] is { } value) ModelMap.WriteValue(JobContent.Add(buffer, start, field), value);
+            if (content[field.Name] is { } value)
+                ModelMap.WriteValue(JobContent.Add(buffer, start, field), value);
         }
 
         return JobContent.End(buffer, start).ToArray();
@@ -35,7 +37,8 @@ public static class PlainContent
         var complete = new ModelMap();
         foreach (ContentField field in ContentField.All)
         {
-            if ((content[field.Name] ?? defaults?[field.Name]) is { } value) complete.Set(field.Name, value);
+            if ((content[field.Name] ?? defaults?[field.Name]) is { } value)
+                complete.Set(field.Name, value);
         }
 
         return complete;
@@ -52,7 +55,8 @@ public static class PlainContent
         {
             object? value = content[field.Name];
             bool isShown = value is string || (withLists && value is string[] { Length: > 0 } or ModelMap { IsEmpty: false });
-            if (isShown) shown.Set(field.Name, value);
+            if (isShown)
+                shown.Set(field.Name, value);
         }
 
         return shown.ToString();

@@ -14,8 +14,16 @@ public sealed record PlainJob
 
     /// <summary>See <see cref="PlainContent"/>.</summary>
     public ModelMap Content { get; init; } = new();
-    public string? Source { get => Content["source"] as string; init => Content = Content.With("source", value); }
-    public string? Type { get => Content["type"] as string; init => Content = Content.With("type", value); }
+    public string? Source
+    {
+        get => Content["source"] as string;
+        init => Content = Content.With("source", value);
+    }
+    public string? Type
+    {
+        get => Content["type"] as string;
+        init => Content = Content.With("type", value);
+    }
     public int? Priority { get; init; }
     public long? DelayMs { get; init; }
     public long? RunAtMs { get; init; }
@@ -28,7 +36,11 @@ public sealed record PlainJob
     public long? ExpireAfterMs { get; init; }
     public long? KeepMs { get; init; }
     public long? KeepDeadMs { get; init; }
-    public string[]? Tags { get => Content["tags"] as string[]; init => Content = Content.With("tags", value); }
+    public string[]? Tags
+    {
+        get => Content["tags"] as string[];
+        init => Content = Content.With("tags", value);
+    }
 
     /// <summary>Alternating header names and values.</summary>
     public string[]? Headers
@@ -53,7 +65,10 @@ public sealed record PlainJob
 
     public string? Error { get; init; }
 
-    public PayloadKind PayloadKind => Payload is null ? PayloadKind.None : Bytes ? PayloadKind.Bytes : PayloadKind.Json;
+    public PayloadKind PayloadKind =>
+        Payload is null ? PayloadKind.None
+        : Bytes ? PayloadKind.Bytes
+        : PayloadKind.Json;
 
     public void Write(in MessagePackWriter writer)
     {
@@ -89,7 +104,8 @@ public sealed record PlainJob
     public static byte[] Encode(IReadOnlyList<string> limits)
     {
         ArgumentNullException.ThrowIfNull(limits);
-        if (limits.Count == 0) return [];
+        if (limits.Count == 0)
+            return [];
         using var buffer = new PooledBuffer();
         ModelMap.WriteValue(new MessagePackWriter(buffer), limits.ToArray());
         return buffer.WrittenSpan.ToArray();
@@ -97,11 +113,13 @@ public sealed record PlainJob
 
     private byte[] EncodedDependencies()
     {
-        if (DependsOn.Count == 0) return [];
+        if (DependsOn.Count == 0)
+            return [];
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         DependencyList.WriteStart(writer, DependsOn.Count, RunsAfterFailure);
-        foreach (Dependency one in DependsOn) one.Write(writer);
+        foreach (Dependency one in DependsOn)
+            one.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }
 

@@ -11,7 +11,19 @@ public static class ResponseSummary
     private const int MaxLines = 3;
 
     /// <summary>The fields that identify a job and summarize its state.</summary>
-    private static readonly string[] KeyFields = ["Sequence", "State", "Reason", "Attempt", "Version", "RunAt", "UniqueKey", "Payload", "CancelRequested", "Lease"];
+    private static readonly string[] KeyFields =
+    [
+        "Sequence",
+        "State",
+        "Reason",
+        "Attempt",
+        "Version",
+        "RunAt",
+        "UniqueKey",
+        "Payload",
+        "CancelRequested",
+        "Lease",
+    ];
 
     /// <summary>
     /// Returns the parts in which two responses differ, as one line per response: the differing rows and, for a job that is in
@@ -29,10 +41,13 @@ public static class ResponseSummary
         {
             string one = row < ones.Length ? ones[row] : "";
             string other = row < others.Length ? others[row] : "";
-            if (one == other) continue;
+            if (one == other)
+                continue;
             (one, other) = DifferingFields(one, other);
-            if (one.Length > 0) left.Add(one);
-            if (other.Length > 0) right.Add(other);
+            if (one.Length > 0)
+                left.Add(one);
+            if (other.Length > 0)
+                right.Add(other);
         }
 
         return (Joined(left, actual), Joined(right, expected));
@@ -52,32 +67,45 @@ public static class ResponseSummary
     {
         string[] ones = Fields(one);
         string[] others = Fields(other);
-        if (ones.Length != others.Length || ones.Length == 1) return (Row(one), Row(other));
-        int[] positions = [.. Enumerable.Range(0, ones.Length).Where(position => position == 0 || ones[position] != others[position])];
-        return (string.Join(FieldSeparator, positions.Select(position => ones[position])), string.Join(FieldSeparator, positions.Select(position => others[position])));
+        if (ones.Length != others.Length || ones.Length == 1)
+            return (Row(one), Row(other));
+        int[] positions =
+        [
+            .. Enumerable.Range(0, ones.Length).Where(position => position == 0 || ones[position] != others[position]),
+        ];
+        return (
+            string.Join(FieldSeparator, positions.Select(position => ones[position])),
+            string.Join(FieldSeparator, positions.Select(position => others[position]))
+        );
     }
 
     private static string Row(string row)
     {
         string[] fields = Fields(row);
-        return fields.Length == 1 ? fields[0] : string.Join(FieldSeparator, fields.Where((field, position) => position == 0 || IsInformative(field)));
+        return fields.Length == 1
+            ? fields[0]
+            : string.Join(FieldSeparator, fields.Where((field, position) => position == 0 || IsInformative(field)));
     }
 
     private static string[] Fields(string row)
     {
         row = row.Trim();
         int job = row.IndexOf(JobPrefix, StringComparison.Ordinal);
-        if (job < 0) return [row];
+        if (job < 0)
+            return [row];
         row = row.Remove(job, JobPrefix.Length);
         return (row.EndsWith(JobSuffix, StringComparison.Ordinal) ? row[..^JobSuffix.Length] : row).Split(FieldSeparator);
     }
 
     private static bool IsInformative(string field) =>
-        field.Split(" = ", 2) is [{ } name, { } value] && value is not ("" or "0" or "None" or "False") && KeyFields.Contains(name, StringComparer.Ordinal);
+        field.Split(" = ", 2) is [{ } name, { } value]
+        && value is not ("" or "0" or "None" or "False")
+        && KeyFields.Contains(name, StringComparer.Ordinal);
 
     private static string Joined(List<string> rows, string text)
     {
-        if (rows.Count == 0) return text.Length == 0 ? "nothing" : "nothing more";
+        if (rows.Count == 0)
+            return text.Length == 0 ? "nothing" : "nothing more";
         string more = rows.Count > MaxLines ? $" and {rows.Count - MaxLines} more rows" : "";
         return string.Join(" / ", rows.Take(MaxLines)) + more;
     }

@@ -10,12 +10,19 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 public static class ResultText
 {
-    public static string Of(CommandType type, bool single, ReadOnlySpan<byte> encoded, List<JobId>? ids = null, List<LeaseToken>? tokens = null)
+    public static string Of(
+        CommandType type,
+        bool single,
+        ReadOnlySpan<byte> encoded,
+        List<JobId>? ids = null,
+        List<LeaseToken>? tokens = null
+    )
     {
         Require.Readable(CommandResultReader.TryRead(encoded, out CommandResultReader result));
         string head = Head(result.Code, result.Replayed, result.Index.Value);
         // a manual run returns the same result as an enqueue
-        if (type == CommandType.RunSchedule) (type, single) = (CommandType.Enqueue, true);
+        if (type == CommandType.RunSchedule)
+            (type, single) = (CommandType.Enqueue, true);
         MessagePackReader body = result.Body;
         var rows = new List<string>();
         if (body.TryReadNil())
@@ -24,7 +31,16 @@ public static class ResultText
             return head;
         }
 
-        if (type is CommandType.Cancel or CommandType.Retry or CommandType.Change or CommandType.Purge or CommandType.Redrive or CommandType.Bulk || (type == CommandType.Enqueue && single && result.Code == ResultCode.Ok))
+        if (
+            type
+                is CommandType.Cancel
+                    or CommandType.Retry
+                    or CommandType.Change
+                    or CommandType.Purge
+                    or CommandType.Redrive
+                    or CommandType.Bulk
+            || (type == CommandType.Enqueue && single && result.Code == ResultCode.Ok)
+        )
         {
             rows.Add(One(type, ref body, ids));
         }
@@ -57,7 +73,8 @@ public static class ResultText
         else
         {
             Require.Readable(body.TryReadArrayHeader(out int count));
-            for (int i = 0; i < count; i++) rows.Add(Row(type, result.Code, ref body, ids, tokens));
+            for (int i = 0; i < count; i++)
+                rows.Add(Row(type, result.Code, ref body, ids, tokens));
         }
 
         Require.Readable(body.IsAtEnd);
@@ -75,14 +92,16 @@ public static class ResultText
     public static string Accepted(ulong operation) => $"operation {operation}";
 
     /// <summary>Formats the progress of a purge, redrive or bulk change.</summary>
-    public static string Operation(bool done, long matched, long changed, long skipped) => $"{(done ? "done" : "running")} {matched}/{changed}/{skipped}";
+    public static string Operation(bool done, long matched, long changed, long skipped) =>
+        $"{(done ? "done" : "running")} {matched}/{changed}/{skipped}";
 
     /// <summary>
     /// Returns the operation id from the result of an accepted purge, redrive or bulk change, or null for any other result.
     /// </summary>
     public static OperationId? OperationOf(CommandType type, ReadOnlySpan<byte> encoded)
     {
-        if (type is not (CommandType.Purge or CommandType.Redrive or CommandType.Bulk)) return null;
+        if (type is not (CommandType.Purge or CommandType.Redrive or CommandType.Bulk))
+            return null;
         Require.Readable(CommandResultReader.TryRead(encoded, out CommandResultReader result));
         return result.Code == ResultCode.Ok && OperationRow.TryRead(ref result.Body, out OperationRow row)
             ? new OperationId(row.Number, new Primitives.ShardId(0), row.Slot)
@@ -123,7 +142,13 @@ public static class ResultText
         return $"{Enqueued(view.Job.Sequence, view.Job.State, view.Created, view.Replaced)} {ViewText.Of(view.Job)}";
     }
 
-    private static string Row(CommandType type, ResultCode code, ref MessagePackReader body, List<JobId>? ids, List<LeaseToken>? tokens)
+    private static string Row(
+        CommandType type,
+        ResultCode code,
+        ref MessagePackReader body,
+        List<JobId>? ids,
+        List<LeaseToken>? tokens
+    )
     {
         switch (type)
         {
@@ -137,7 +162,9 @@ public static class ResultText
                 return $"{refusal.JobIndex} {refusal.Code} {refusal.HolderSequence}";
             case CommandType.Lease:
                 Require.Readable(GrantView.TryRead(ref body, out GrantView grant));
-                tokens?.Add(new LeaseToken(new JobId(grant.Job.Sequence, new Primitives.ShardId(0), grant.Job.Slot), grant.Fence));
+                tokens?.Add(
+                    new LeaseToken(new JobId(grant.Job.Sequence, new Primitives.ShardId(0), grant.Job.Slot), grant.Fence)
+                );
                 return $"{grant.Fence} {grant.ExpiresAtMs} {grant.RemainingMs} {ViewText.Of(grant.Job)}";
             case CommandType.HoldDependencies:
                 Require.Readable(body.TryReadInt32(out int missing));
@@ -153,14 +180,17 @@ public static class ResultText
 
     private static string Token(TokenRow token, List<JobId>? ids)
     {
-        if (token.Status == TokenStatus.Refused) return $"{token.Status} {token.Refusal} {token.Refused}";
-        if (token.FollowUps is null) return token.Status.ToString();
+        if (token.Status == TokenStatus.Refused)
+            return $"{token.Status} {token.Refusal} {token.Refused}";
+        if (token.FollowUps is null)
+            return token.Status.ToString();
         var numbers = new List<string>();
         foreach (string? id in token.FollowUps)
         {
             JobId job = default;
             Require.Readable(id is null || JobId.TryParse(Encoding.ASCII.GetBytes(id), out job));
-            if (id is not null) ids?.Add(job);
+            if (id is not null)
+                ids?.Add(job);
             numbers.Add(id is null ? "-" : $"{job.Sequence}");
         }
 

@@ -23,14 +23,21 @@ public sealed record SettingsPatch
     public ModelMap ToMap()
     {
         var map = new ModelMap();
-        if (KeepFinished.Given) map.Set("keepFinished", KeepFinished.Value);
-        if (UniqueBy.Given) map.Set("uniqueBy", UniqueBy.Value ? new[] { "/k" } : null);
-        foreach ((string name, object? value) in Limits) map.Set(name, value);
-        if (DefaultsNil) map.Set("defaults", null);
-        if (DefaultsNil || Defaults.Count + OtherDefaults.Count == 0) return map;
+        if (KeepFinished.Given)
+            map.Set("keepFinished", KeepFinished.Value);
+        if (UniqueBy.Given)
+            map.Set("uniqueBy", UniqueBy.Value ? new[] { "/k" } : null);
+        foreach ((string name, object? value) in Limits)
+            map.Set(name, value);
+        if (DefaultsNil)
+            map.Set("defaults", null);
+        if (DefaultsNil || Defaults.Count + OtherDefaults.Count == 0)
+            return map;
         var defaults = new ModelMap();
-        foreach ((string name, long? value) in Defaults) defaults.Set(name, value);
-        foreach ((string name, object? value) in OtherDefaults) defaults.Set(name, value);
+        foreach ((string name, long? value) in Defaults)
+            defaults.Set(name, value);
+        foreach ((string name, object? value) in OtherDefaults)
+            defaults.Set(name, value);
         map.Set("defaults", defaults);
         return map;
     }

@@ -15,10 +15,12 @@ public static class UniqueWatch
         var holders = new Dictionary<(ModelQueue Queue, string Key), ModelJob>();
         model.Changed += job =>
         {
-            if (!Holds(job, model.Now)) return;
+            if (!Holds(job, model.Now))
+                return;
             if (holders.TryGetValue((job.Queue, job.Key!), out ModelJob? other) && other != job && Holds(other, model.Now))
                 report(
-                    $"at {model.Index}, jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}");
+                    $"at {model.Index}, jobs {other.Sequence} and {job.Sequence} of {job.Queue.Name} both hold the key {job.Key}"
+                );
             holders[(job.Queue, job.Key!)] = job;
         };
     }
@@ -29,8 +31,10 @@ public static class UniqueWatch
     public static bool Holds(ModelJob job, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(job);
-        if (job.Key is null || job.Origin is not null) return false;
-        if (job.WindowEnd is { } endMs) return nowMs < endMs;
+        if (job.Key is null || job.Origin is not null)
+            return false;
+        if (job.WindowEnd is { } endMs)
+            return nowMs < endMs;
         bool isUntilLeased = job.Spec is { Key: not null, Until: UniqueUntil.Leased };
         return !job.State.IsFinished() && (!isUntilLeased || job.Fence == 0);
     }

@@ -18,7 +18,16 @@ public static class ViewText
         for (int i = 0; i < view.AttemptCount; i++)
         {
             Require.Readable(AttemptView.TryRead(ref reader, out AttemptView attempt));
-            attempts.Add(Attempt(attempt.Attempt, Text(attempt.Worker), attempt.StartedAtMs, attempt.EndedAtMs, attempt.Outcome, Text(attempt.Error)));
+            attempts.Add(
+                Attempt(
+                    attempt.Attempt,
+                    Text(attempt.Worker),
+                    attempt.StartedAtMs,
+                    attempt.EndedAtMs,
+                    attempt.Outcome,
+                    Text(attempt.Error)
+                )
+            );
         }
 
         var dependencies = new List<string>();
@@ -80,44 +89,69 @@ public static class ViewText
     public static string Of(scoped in QueueView view)
     {
         var counts = new List<long>();
-        for (int state = 0; state < JobStates.Count; state++) counts.Add(view.CountOf((JobState)state));
+        for (int state = 0; state < JobStates.Count; state++)
+            counts.Add(view.CountOf((JobState)state));
         var heldBy = new List<(string, long)>();
-        for (MessagePackReader rows = view.HeldBy; heldBy.Count < view.HeldByCount;)
+        for (MessagePackReader rows = view.HeldBy; heldBy.Count < view.HeldByCount; )
         {
             Require.Readable(HeldByRow.TryRead(ref rows, out HeldByRow row));
             heldBy.Add((Encoding.UTF8.GetString(row.Limit), row.Jobs));
         }
 
-        return Queue(Encoding.UTF8.GetString(view.Name), counts, view.OldestReadyAtMs, view.EnqueuedTotal, view.SucceededTotal, view.FailedTotal, view.Retrying, view.Paused)
-            + HeldBy(heldBy) + ModelSettings.Text(ModelMap.Read(view.Settings));
+        return Queue(
+                Encoding.UTF8.GetString(view.Name),
+                counts,
+                view.OldestReadyAtMs,
+                view.EnqueuedTotal,
+                view.SucceededTotal,
+                view.FailedTotal,
+                view.Retrying,
+                view.Paused
+            )
+            + HeldBy(heldBy)
+            + ModelSettings.Text(ModelMap.Read(view.Settings));
     }
 
     internal static string HeldBy(IEnumerable<(string Limit, long Jobs)> rows) =>
         string.Join(',', rows.Select(row => $"{row.Limit}={row.Jobs}")) is { Length: > 0 } text ? $" held by {text}" : "";
 
-    public static string Of(scoped in ScheduleView view) => ModelSchedule.Text(
-        Encoding.UTF8.GetString(view.Name),
-        view.Number,
-        Text(view.Spec.Cron),
-        view.Spec.EveryMs,
-        view.Paused,
-        view.KnownThroughMs,
-        view.Times,
-        view.LastSequence,
-        view.ErrorAtMs,
-        view.Error);
+    public static string Of(scoped in ScheduleView view) =>
+        ModelSchedule.Text(
+            Encoding.UTF8.GetString(view.Name),
+            view.Number,
+            Text(view.Spec.Cron),
+            view.Spec.EveryMs,
+            view.Paused,
+            view.KnownThroughMs,
+            view.Times,
+            view.LastSequence,
+            view.ErrorAtMs,
+            view.Error
+        );
 
-    public static string Queue(string name, IEnumerable<long> counts, long? oldest, long enqueued, long succeeded, long failed, long retrying, bool isPaused) =>
-        $"{name} [{string.Join(",", counts)}]{(retrying > 0 ? $" retrying {retrying}" : "")} oldest {oldest} totals {enqueued}/{succeeded}/{failed}{(isPaused ? " paused" : "")}";
+    public static string Queue(
+        string name,
+        IEnumerable<long> counts,
+        long? oldest,
+        long enqueued,
+        long succeeded,
+        long failed,
+        long retrying,
+        bool isPaused
+    ) =>
+        $"{name} [{string.Join(",", counts)}]{(retrying > 0 ? $" retrying {retrying}" : "")} oldest {oldest} totals "
+        + $"{enqueued}/{succeeded}/{failed}{(isPaused ? " paused" : "")}";
 
     /// <summary>Returns the payload as text. A long binary payload is abbreviated to its prefix, length and checksum.</summary>
     public static string PayloadText(PayloadKind kind, ReadOnlySpan<byte> payload) =>
         kind == PayloadKind.Bytes && payload.Length > JobLimits.MaxInlineBytes
-            ? $"{Encoding.UTF8.GetString(payload[..32])}{TruncationMarker}{payload.Length} bytes, checksum {Primitives.Crc32C.Compute(payload):x8}"
+            ? $"{Encoding.UTF8.GetString(payload[..32])}{TruncationMarker}{payload.Length} bytes, "
+                + $"checksum {Primitives.Crc32C.Compute(payload):x8}"
             : Encoding.UTF8.GetString(payload);
 
     /// <summary>Returns whether a value is so long that the response to a command omits it.</summary>
-    internal static bool IsLong(string text) => text.Contains(TruncationMarker, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.MaxInlineBytes;
+    internal static bool IsLong(string text) =>
+        text.Contains(TruncationMarker, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.MaxInlineBytes;
 
     public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error) =>
         $"{number}:{worker}:{started}-{ended}:{outcome}:{error}";
@@ -126,11 +160,18 @@ public static class ViewText
         $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";
 
     /// <summary>Replaces each job id by its sequence, because the model does not know slots.</summary>
-    private static string? WithoutSlots(string? text) => text is null ? null : string.Join(
-        ' ', text.Split(' ').Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word));
+    private static string? WithoutSlots(string? text) =>
+        text is null
+            ? null
+            : string.Join(
+                ' ',
+                text.Split(' ')
+                    .Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word)
+            );
 
     /// <summary>Decodes the names of a job's limits.</summary>
-    public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) => limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;
+    public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) =>
+        limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;
 
     /// <summary>Formats a reference to a job, or returns null if there is no job.</summary>
     public static string? Reference(ulong? sequence, string? queue) => queue is null ? null : $"{sequence} in {queue}";

@@ -31,11 +31,14 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     public void Act()
     {
         Poll();
-        if (NowMs < _dueMs || (NowMs < _dueMs + MaxWaitMs && !cluster.Nodes.Exists(HasMessages))) return;
+        if (NowMs < _dueMs || (NowMs < _dueMs + MaxWaitMs && !cluster.Nodes.Exists(HasMessages)))
+            return;
         _dueMs = NowMs + random.NextBelow(random.NextBelow(5) == 0 ? 20 : MaxGapMs);
         SimulatedNode node = cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
-        if (node is not { Node: { } process, IsPaused: false }) return;
-        if (random.NextBelow(2) == 0) KeepShardBusy(node, process.Shards[(int)random.NextBelow(process.Shards.Count)]);
+        if (node is not { Node: { } process, IsPaused: false })
+            return;
+        if (random.NextBelow(2) == 0)
+            KeepShardBusy(node, process.Shards[(int)random.NextBelow(process.Shards.Count)]);
         var request = new Request(node, process, $"the backup that node {node.Id} began at {NowMs} ms")
         {
             LeavesAtMs = random.NextBelow(6) == 0 ? NowMs + random.NextBelow(30) : long.MaxValue,
@@ -49,7 +52,8 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     /// <summary>Disconnects all clients that are still waiting for a backup.</summary>
     public void Leave()
     {
-        foreach (Request request in _running) request.LeavesAtMs = 0;
+        foreach (Request request in _running)
+            request.LeavesAtMs = 0;
         Poll();
     }
 
@@ -63,11 +67,15 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
             {
                 Require.That(
                     restored.Cut[shard].Value >= request.Applied[shard],
-                    $"P17: {request.Name} lacks entries of shard {shard} that were applied before it began");
+                    $"P17: {request.Name} lacks entries of shard {shard} that were applied before it began"
+                );
             }
 
             RestoreRecord record = restored.Drain(request.Name);
-            ShardExchange[] before = [.. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value]))];
+            ShardExchange[] before =
+            [
+                .. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value])),
+            ];
             RestoreChecker.Check(record with { BeforeBackup = before });
             RunTally.Count(tally.Healed, "backups restored");
             RunTally.Count(tally.Healed, "messages pending in restored backups", record.Pending.Count);
@@ -86,7 +94,8 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     /// </summary>
     private void KeepShardBusy(SimulatedNode node, ShardId shard)
     {
-        if (node.Loops!.StalledSince(Loop.Checkpoint) is not null) return;
+        if (node.Loops!.StalledSince(Loop.Checkpoint) is not null)
+            return;
         node.Loops.Hold(Loop.Checkpoint, node.Clock.MonotonicMicroseconds + (random.NextBelow(MaxBusyMs) * 1000));
         _ = node.Node!.RequestCheckpointAsync(shard).AsTask();
     }
@@ -98,19 +107,25 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
             Request request = _running[i];
             // Nothing of a dead process may run, not even the cleanup of a canceled backup.
             bool isAlive = request.Node.Node == request.Process;
-            if (isAlive && NowMs >= request.LeavesAtMs) request.Left.Cancel();
-            if (isAlive && !request.Written.IsCompleted) continue;
+            if (isAlive && NowMs >= request.LeavesAtMs)
+                request.Left.Cancel();
+            if (isAlive && !request.Written.IsCompleted)
+                continue;
             _running.RemoveAt(i);
-            if (IsComplete(request.Written)) Keep(request);
-            else RunTally.Count(tally.Healed, "backups that did not complete");
+            if (IsComplete(request.Written))
+                Keep(request);
+            else
+                RunTally.Count(tally.Healed, "backups that did not complete");
         }
     }
 
     /// <summary>Rethrows any exception that a fault cannot explain.</summary>
     private static bool IsComplete(Task<NotAppliedReason> written)
     {
-        if (!written.IsCompleted || written.IsCanceled) return false;
-        if (written.Exception?.InnerException is IOException or SimulatedCrashException) return false;
+        if (!written.IsCompleted || written.IsCanceled)
+            return false;
+        if (written.Exception?.InnerException is IOException or SimulatedCrashException)
+            return false;
         return written.GetAwaiter().GetResult() == NotAppliedReason.None;
     }
 
@@ -119,8 +134,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     {
         RunTally.Count(tally.Accepted, "backups");
         long index = random.NextBelow(++_completed);
-        if (_kept.Count < MaxRestores) _kept.Add(request);
-        else if (index < MaxRestores) _kept[(int)index] = request;
+        if (_kept.Count < MaxRestores)
+            _kept.Add(request);
+        else if (index < MaxRestores)
+            _kept[(int)index] = request;
     }
 
     private sealed record Request(SimulatedNode Node, Node Process, string Name)

@@ -26,11 +26,13 @@ internal sealed class RestoredCluster : IDisposable
     public RestoredCluster(byte[] backup, Workload workload, long originalEndMs)
     {
         _workload = workload;
-        _cluster = new SimulatedCluster(1, workload.Shards, seed: 1, options => options with
-        {
-            Settings = workload.Settings,
-            ResidentPagesPerShard = 4_096,
-        });
+        _cluster = new SimulatedCluster(1, workload.Shards, seed: 1, options =>
+            options with
+            {
+                Settings = workload.Settings,
+                ResidentPagesPerShard = 4_096,
+            }
+        );
         _cluster.OmitsTimelineFromErrors = true;
         _cluster.Clock.JumpWallMs(originalEndMs + (2 * workload.Settings.IdempotencyWindowMs) - _cluster.Clock.WallUnixMs);
         _cluster.Restore(_cluster[1], backup);
@@ -56,13 +58,18 @@ internal sealed class RestoredCluster : IDisposable
         LiftLimits();
         AwaitQuiet();
         (ShardExchange, bool)[] delivered = Array.ConvertAll(pending, message =>
-            (ShardExchange.Read(message.To, message.Type, message.Body)!.Value, EffectIndex(message, name) > start[message.To.Value]));
+            (
+                ShardExchange.Read(message.To, message.Type, message.Body)!.Value,
+                EffectIndex(message, name) > start[message.To.Value]
+            )
+        );
 
         long endMs = _cluster.Clock.WallUnixMs + DrainMs;
         for (long waitMs = 100; WorkOnce(out bool hasFinishedJobs); AwaitQuiet())
         {
             Require.That(_cluster.Clock.WallUnixMs < endMs, $"P17: {name}: jobs are still unfinished after {DrainMs} ms");
-            if (!hasFinishedJobs) _cluster.RunFor(waitMs = Math.Min(2 * waitMs, 5_000));
+            if (!hasFinishedJobs)
+                _cluster.RunFor(waitMs = Math.Min(2 * waitMs, 5_000));
         }
 
         return new RestoreRecord
@@ -78,9 +85,11 @@ internal sealed class RestoredCluster : IDisposable
 
     private JobStore StoreOf(ShardId shard) => Node.Parts.Applies[shard.Value].Store;
 
-    private void AwaitQuiet() => _cluster.RunUntil(
-        () => Node.Shards.All(shard => StoreOf(shard) is { HasMessages: false, HasDueWork: false }),
-        "the restored cluster delivers its messages and completes its bulk operations");
+    private void AwaitQuiet() =>
+        _cluster.RunUntil(
+            () => Node.Shards.All(shard => StoreOf(shard) is { HasMessages: false, HasDueWork: false }),
+            "the restored cluster delivers its messages and completes its bulk operations"
+        );
 
     /// <summary>Repeats a delivered message. The response names the entry in which the receiver applied it.</summary>
     private LogIndex EffectIndex(ShardMessage message, string name)
@@ -107,8 +116,11 @@ internal sealed class RestoredCluster : IDisposable
             foreach (byte[] name in Queues(shard).Select(queue => queue.Name))
             {
                 Submit(shard, CommandType.Resume, TestCommands.OfQueue(name));
-                Submit(shard, CommandType.PutQueue, Encode((in writer) =>
-                    PutQueueCommand.Write(writer, default, name, true, noSettings)));
+                Submit(
+                    shard,
+                    CommandType.PutQueue,
+                    Encode((in writer) => PutQueueCommand.Write(writer, default, name, true, noSettings))
+                );
             }
         }
     }
@@ -126,14 +138,21 @@ internal sealed class RestoredCluster : IDisposable
                 var lease = new LeaseSegment(shard, TestCommands.Lease(queue, JobsPerLease, 60_000));
                 CommandOutcome leased = _cluster.Await(Node.LeaseAsync([lease], waitMs: 0, default), "a lease after the restore");
                 List<(JobId Job, ulong Fence, string)> grants = TestCommands.Grants(leased);
-                if (grants.Count == 0) continue;
+                if (grants.Count == 0)
+                    continue;
                 hasFinishedJobs = true;
-                Submit(shard, CommandType.Ack, Encode((in writer) =>
-                {
-                    TokenCommand.WriteStart(writer, default, grants.Count);
-                    foreach ((JobId job, ulong fence, _) in grants)
-                        new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
-                }));
+                Submit(
+                    shard,
+                    CommandType.Ack,
+                    Encode(
+                        (in writer) =>
+                        {
+                            TokenCommand.WriteStart(writer, default, grants.Count);
+                            foreach ((JobId job, ulong fence, _) in grants)
+                                new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
+                        }
+                    )
+                );
             }
         }
 
@@ -145,7 +164,7 @@ internal sealed class RestoredCluster : IDisposable
         using var buffer = new PooledBuffer();
         StoreOf(shard).WriteQueues([], int.MaxValue, int.MaxValue, buffer);
         var queues = new List<(byte[], long)>();
-        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd;)
+        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd; )
         {
             Require.Readable(QueueView.TryRead(ref reader, out QueueView view));
             long unfinished = view.CountOf(JobState.Ready) + view.CountOf(JobState.Scheduled) + view.CountOf(JobState.Leased);
@@ -187,7 +206,8 @@ internal sealed class RestoredCluster : IDisposable
     {
         job = default;
         buffer.Clear();
-        if (!StoreOf(id.Shard).TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer))) return false;
+        if (!StoreOf(id.Shard).TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)))
+            return false;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         return JobView.TryRead(ref reader, out job);
     }
@@ -197,7 +217,7 @@ internal sealed class RestoredCluster : IDisposable
         using var buffer = new PooledBuffer();
         StoreOf(shard).WriteLimits([], int.MaxValue, int.MaxValue, buffer);
         var permits = new List<(string, long)>();
-        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd;)
+        for (var reader = new MessagePackReader(buffer.WrittenSpan); !reader.IsAtEnd; )
         {
             Require.Readable(LimitView.TryRead(ref reader, out LimitView view));
             permits.Add(($"{Encoding.UTF8.GetString(view.Name)} of shard {shard}", view.Running));

@@ -27,7 +27,8 @@ internal static class DirectedScenarios
         {
             for (int to = 1; to <= 3; to++)
             {
-                if (from != to) events.Add(new FaultEvent(0, FaultKind.Clog, Node(from), Node(to), clogMs));
+                if (from != to)
+                    events.Add(new FaultEvent(0, FaultKind.Clog, Node(from), Node(to), clogMs));
             }
         }
 
@@ -55,11 +56,11 @@ internal static class DirectedScenarios
     /// Node 1 transfers leadership to node 3 but never learns that node 3 took over. Only node 2 keeps responding to node 1.
     /// </summary>
     public static FaultEvent[] OneFollowerStays(SplitMix64 random) =>
-    [
-        .. LedBy(1),
-        new FaultEvent(400, FaultKind.HandOver, Leader, Node(3)),
-        .. Cut(400, 700 + random.NextBelow(100), (3, 1), (4, 1), (5, 1), (3, 2), (4, 2), (5, 2)),
-    ];
+        [
+            .. LedBy(1),
+            new FaultEvent(400, FaultKind.HandOver, Leader, Node(3)),
+            .. Cut(400, 700 + random.NextBelow(100), (3, 1), (4, 1), (5, 1), (3, 2), (4, 2), (5, 2)),
+        ];
 
     /// <summary>
     /// Node 5 learns of a new leader while its disk hangs, dies, and then reconnects to the old leader, which does not yet know
@@ -105,20 +106,20 @@ internal static class DirectedScenarios
     /// continue without both.
     /// </summary>
     public static FaultEvent[] MembershipIsOverwritten(SplitMix64 random) =>
-    [
-        .. LedBy(1),
-        new FaultEvent(395, FaultKind.Wipe, Node(5), DurationMs: 20),
-        .. Cut(398, 1_400 + random.NextBelow(300), [.. Pairs([1, 5], [2, 3, 4])]),
-    ];
+        [
+            .. LedBy(1),
+            new FaultEvent(395, FaultKind.Wipe, Node(5), DurationMs: 20),
+            .. Cut(398, 1_400 + random.NextBelow(300), [.. Pairs([1, 5], [2, 3, 4])]),
+        ];
 
     /// <summary>Node 3 returns empty. Once it has caught up with the leader, node 1, node 2 is isolated.</summary>
     public static FaultEvent[] NewVoterAndHalfAreAlone(SplitMix64 random) =>
-    [
-        .. LedBy(1),
-        new FaultEvent(395, FaultKind.Wipe, Node(3), DurationMs: 20),
-        new FaultEvent(398, FaultKind.Clog, Node(3), Node(1), 500),
-        new FaultEvent(890 + random.NextBelow(10), FaultKind.Isolate, Node(2), DurationMs: 700, Salt: KeepConnections),
-    ];
+        [
+            .. LedBy(1),
+            new FaultEvent(395, FaultKind.Wipe, Node(3), DurationMs: 20),
+            new FaultEvent(398, FaultKind.Clog, Node(3), Node(1), 500),
+            new FaultEvent(890 + random.NextBelow(10), FaultKind.Isolate, Node(2), DurationMs: 700, Salt: KeepConnections),
+        ];
 
     /// <summary>
     /// Node 1 leads and cannot replicate the entries that it accepts. A second node leads briefly, and node 1 then rejoins under
@@ -127,8 +128,12 @@ internal static class DirectedScenarios
     public static FaultEvent[] TwoLeadersLater(SplitMix64 random)
     {
         long backMs = 870 + random.NextBelow(60);
-        var events = new List<FaultEvent>(LedBy(1)) { new(400, FaultKind.Isolate, Node(1), DurationMs: backMs - 400, Salt: KeepConnections) };
-        for (int turn = 0; turn < 4; turn++) events.Add(new FaultEvent(720 + (turn * 40), FaultKind.HandOver, Leader, Node(2 + (turn % 2))));
+        var events = new List<FaultEvent>(LedBy(1))
+        {
+            new(400, FaultKind.Isolate, Node(1), DurationMs: backMs - 400, Salt: KeepConnections),
+        };
+        for (int turn = 0; turn < 4; turn++)
+            events.Add(new FaultEvent(720 + (turn * 40), FaultKind.HandOver, Leader, Node(2 + (turn % 2))));
         return [.. events];
     }
 
@@ -169,26 +174,26 @@ internal static class DirectedScenarios
     /// leader.
     /// </summary>
     public static FaultEvent[] TransferToMuteNode(SplitMix64 random) =>
-    [
-        .. LedBy(1),
-        new FaultEvent(400, FaultKind.HandOver, Leader, Node(2)),
-        new FaultEvent(400, FaultKind.Mute, Node(2), DurationMs: 700 + random.NextBelow(300), Salt: KeepConnections),
-    ];
+        [
+            .. LedBy(1),
+            new FaultEvent(400, FaultKind.HandOver, Leader, Node(2)),
+            new FaultEvent(400, FaultKind.Mute, Node(2), DurationMs: 700 + random.NextBelow(300), Salt: KeepConnections),
+        ];
 
     /// <summary>
     /// Node 5 returns empty. The leader commits the first phase of the membership change and the others learn of that, but it
     /// dies before they receive the second phase. The next leader inherits an unfinished change.
     /// </summary>
     public static FaultEvent[] LeaderDiesInAChange(SplitMix64 random) =>
-    [
-        .. LedBy(1),
-        new FaultEvent(395, FaultKind.Wipe, Node(5), DurationMs: 20),
-        new FaultEvent(398, FaultKind.Clog, Node(2), Node(1), 110),
-        new FaultEvent(398, FaultKind.Clog, Node(3), Node(1), 110),
-        new FaultEvent(398, FaultKind.Clog, Node(4), Node(1), 110),
-        new FaultEvent(490, FaultKind.LoseMessages, Node(1), DurationMs: 600, Amount: (long)MessageKind.Append),
-        new FaultEvent(600 + random.NextBelow(40), FaultKind.Die, Node(1), DurationMs: 600),
-    ];
+        [
+            .. LedBy(1),
+            new FaultEvent(395, FaultKind.Wipe, Node(5), DurationMs: 20),
+            new FaultEvent(398, FaultKind.Clog, Node(2), Node(1), 110),
+            new FaultEvent(398, FaultKind.Clog, Node(3), Node(1), 110),
+            new FaultEvent(398, FaultKind.Clog, Node(4), Node(1), 110),
+            new FaultEvent(490, FaultKind.LoseMessages, Node(1), DurationMs: 600, Amount: (long)MessageKind.Append),
+            new FaultEvent(600 + random.NextBelow(40), FaultKind.Die, Node(1), DurationMs: 600),
+        ];
 
     /// <summary>A leader is elected, one copy of a node's hard state is corrupted, and that node restarts.</summary>
     public static FaultEvent[] HardStateIsCorrupted(SplitMix64 random)
@@ -216,10 +221,21 @@ internal static class DirectedScenarios
     private static FaultTarget Node(int number) => FaultTarget.Node(number);
 
     /// <summary>Makes the node the leader from about 350 ms on, unless an earlier fault prevents it.</summary>
-    private static FaultEvent[] LedBy(int number) => [new FaultEvent(0, FaultKind.HandOver, Leader, Node(number)), new FaultEvent(200, FaultKind.HandOver, Leader, Node(number))];
+    private static FaultEvent[] LedBy(int number) =>
+        [
+            new FaultEvent(0, FaultKind.HandOver, Leader, Node(number)),
+            new FaultEvent(200, FaultKind.HandOver, Leader, Node(number)),
+        ];
 
     private static IEnumerable<FaultEvent> Cut(long atMs, long durationMs, params (int From, int To)[] links) =>
-        links.Select(link => new FaultEvent(atMs, FaultKind.CutOneWay, Node(link.From), Node(link.To), durationMs, Salt: KeepConnections));
+        links.Select(link => new FaultEvent(
+            atMs,
+            FaultKind.CutOneWay,
+            Node(link.From),
+            Node(link.To),
+            durationMs,
+            Salt: KeepConnections
+        ));
 
     private static IEnumerable<(int From, int To)> Pairs(int[] ones, int[] others)
     {

@@ -15,6 +15,13 @@ namespace RaftQueue.Simulation;
 internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
 {
     /// <summary>Returns the finding that counts as catching the mutant, or null if there is none.</summary>
-    public Finding? FindExpected(IEnumerable<Finding> findings) => findings.FirstOrDefault(finding => finding.IsNamed
-        && (Expected is null || finding.Property == Expected || (finding.IsInvariant && finding.Message.Contains(Expected, StringComparison.Ordinal))));
+    public Finding? FindExpected(IEnumerable<Finding> findings) =>
+        findings.FirstOrDefault(finding =>
+            finding.IsNamed
+            && (
+                Expected is null
+                || finding.Property == Expected
+                || (finding.IsInvariant && finding.Message.Contains(Expected, StringComparison.Ordinal))
+            )
+        );
 }

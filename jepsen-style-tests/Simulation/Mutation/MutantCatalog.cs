@@ -20,7 +20,12 @@ internal static class MutantCatalog
         new(Mutant.RenameNotSynced, "P10", 60, Often(AllCrash, PowerRound, LosePower)),
         new(Mutant.TimerResetWithoutVote, "P11", 60, Often(Isolate, Die, LosePower)),
         new(Mutant.MembershipAtCommit, "P10", 60, Often(Wipe, Wipe, Isolate, Die)),
-        new(Mutant.UncommittedMembershipInCheckpoint, "a checkpoint holds the membership in effect at its index", 60, Big(Often(Wipe, Wipe, Isolate, CutPair))),
+        new(
+            Mutant.UncommittedMembershipInCheckpoint,
+            "a checkpoint holds the membership in effect at its index",
+            60,
+            Big(Often(Wipe, Wipe, Isolate, CutPair))
+        ),
         new(Mutant.WallClockStamps, "P5", 10, Often(JumpWall, Isolate)),
         new(Mutant.AppliedIndexApart, "P10", 20, Big(Often(Die, LosePower))),
         new(Mutant.ApplyLooksAtNode, "P10", 10, Often(Die)),
@@ -57,14 +62,24 @@ internal static class MutantCatalog
         new(Mutant.OperationBeginsAgain, "P10", 40, Operating(Busy(VeryBig(Often(Die, LosePower))))),
         new(Mutant.KeyWindowInSeconds, "P9", 20, Often(Die)),
         new(Mutant.LeaderCountsUnsynced, "P10", 60, Often(3, 300, PowerRound, LosePower, HangLog)),
-        new(Mutant.DedupLostFromCheckpoint, "P10", 60, Busy(Late(VeryBig(Often(Die, LosePower, Disconnect, Disconnect, Isolate))))),
+        new(
+            Mutant.DedupLostFromCheckpoint,
+            "P10",
+            60,
+            Busy(Late(VeryBig(Often(Die, LosePower, Disconnect, Disconnect, Isolate))))
+        ),
         new(Mutant.AcknowledgedBeforeSync, "P10", 60, Often(3, 200, PowerRound, LosePower, HangLog, HangLog)),
         new(Mutant.SyncErrorIgnored, "P10", 25, Often(3, 250, DiskError, DiskError, LosePower, LosePower, PowerRound)),
         new(Mutant.SyncRetried, "P10", 25, Often(3, 250, DiskError, DiskError, LosePower, LosePower, PowerRound)),
         new(Mutant.CutOffLeaderReads, "P6", 20, Often(Isolate)),
         new(Mutant.CutOffLeaderCommits, "P10", 20, Often(Isolate)),
         new(Mutant.LongerLogIsNewer, "P10", 25, Clients(100, 800, Rounds(3, 4, 3_000, LongerTailReturns))),
-        new(Mutant.MissingTermReadAsZero, "what is committed stands in every later leader's log", 40, VeryBig(Rounds(3, 2, 6_000, FollowerIsAwayForLong))),
+        new(
+            Mutant.MissingTermReadAsZero,
+            "what is committed stands in every later leader's log",
+            40,
+            VeryBig(Rounds(3, 2, 6_000, FollowerIsAwayForLong))
+        ),
         new(Mutant.HigherTermNotTold, "P11", 25, Clients(2, 300, Rounds(3, 1, 2_000, TransferToMuteNode))),
         new(Mutant.MembershipBeforeTermCommit, "P10", 25, Rounds(5, 3, 4_000, LeaderDiesInAChange)),
         new(Mutant.OldTermCommittedByCounting, "P10", 25, Rounds(5, 15, 400, LeadersFail)),
@@ -91,6 +106,9 @@ internal static class MutantCatalog
 
     public static IReadOnlyList<(Mutant Bug, string Reason)> Others { get; } =
     [
-        (Mutant.ReceivedCheckpointNotSynced, "opening a checkpoint syncs it, and a torn checkpoint fails its checksums and is fetched again"),
+        (
+            Mutant.ReceivedCheckpointNotSynced,
+            "opening a checkpoint syncs it, and a torn checkpoint fails its checksums and is fetched again"
+        ),
     ];
 }

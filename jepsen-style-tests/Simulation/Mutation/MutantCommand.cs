@@ -20,12 +20,21 @@ internal static class MutantCommand
         Console.WriteLine("\n  mutant                            caught by   after runs  all findings");
         foreach (MutantResult result in results)
         {
-            string by = result.Finding is not { } finding ? "NOT CAUGHT" : result.Control is null ? finding.Property : "FALSE ALARM";
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"  {result.Case.Mutation,-32}  {by,-11}  {result.Seeds,9}  {(result.Finding is null ? "" : result.Properties)}"));
+            string by =
+                result.Finding is not { } finding ? "NOT CAUGHT"
+                : result.Control is null ? finding.Property
+                : "FALSE ALARM";
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  {result.Case.Mutation, -32}  {by, -11}  {result.Seeds, 9}  "
+                        + $"{(result.Finding is null ? "" : result.Properties)}"
+                )
+            );
         }
 
-        if (all) ReportUndetectable();
+        if (all)
+            ReportUndetectable();
         int passed = results.Count(result => result.Caught) + shrunk;
         int failed = results.Count(result => !result.Caught) + notShrunk;
         Console.WriteLine($"{passed} passed, {failed} failed");
@@ -40,18 +49,33 @@ internal static class MutantCommand
     {
         foreach ((Mutant mutant, string reason) in MutantCatalog.Others)
         {
-            if (names.Contains(mutant.ToString(), StringComparer.Ordinal)) throw new InputException($"{mutant} cannot be caught by the simulator: {reason}");
+            if (names.Contains(mutant.ToString(), StringComparer.Ordinal))
+                throw new InputException($"{mutant} cannot be caught by the simulator: {reason}");
         }
 
-        return [.. MutantCatalog.Caught.Where(mutantCase => names.Count == 0 || names.Contains(mutantCase.Mutation.ToString(), StringComparer.Ordinal))];
+        return
+        [
+            .. MutantCatalog.Caught.Where(mutantCase =>
+                names.Count == 0 || names.Contains(mutantCase.Mutation.ToString(), StringComparer.Ordinal)
+            ),
+        ];
     }
 
     private static void Report(MutantResult result)
     {
-        string verdict = result.Finding is null ? "NOT CAUGHT" : result.Control is null ? "caught" : "ALSO FAILS WITHOUT THE MUTANT";
-        string seen = result.Finding is { } finding ? $"{finding.Headline} (all: {result.Properties})" : $"expected {result.Case.Expected}, found: {result.Properties}";
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{verdict}  {result.Case.Mutation} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"));
+        string verdict =
+            result.Finding is null ? "NOT CAUGHT"
+            : result.Control is null ? "caught"
+            : "ALSO FAILS WITHOUT THE MUTANT";
+        string seen = result.Finding is { } finding
+            ? $"{finding.Headline} (all: {result.Properties})"
+            : $"expected {result.Case.Expected}, found: {result.Properties}";
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{verdict}  {result.Case.Mutation} after {result.Seeds} runs, {result.Seconds:F0} s: {seen} {result.Control}"
+            )
+        );
     }
 
     private static void ReportUndetectable()
@@ -59,7 +83,7 @@ internal static class MutantCommand
         Console.WriteLine("not detectable by the simulator:");
         foreach ((Mutant mutant, string reason) in MutantCatalog.Others)
         {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {mutant,-32}  {reason}"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {mutant, -32}  {reason}"));
         }
     }
 }

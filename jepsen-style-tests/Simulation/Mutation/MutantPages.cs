@@ -45,7 +45,9 @@ internal static class MutantPages
         {
             foreach (int from in new[] { 1, 2, 3 }.Where(id => id != lost))
             {
-                events.Add(new FaultEvent(atMs, FaultKind.BreakTransfers, FaultTarget.Node(from), FaultTarget.Node(lost), DurationMs: 50));
+                events.Add(
+                    new FaultEvent(atMs, FaultKind.BreakTransfers, FaultTarget.Node(from), FaultTarget.Node(lost), DurationMs: 50)
+                );
             }
         }
 
@@ -53,9 +55,10 @@ internal static class MutantPages
     }
 
     /// <summary>Makes checkpoint transfers so slow that the sender writes newer checkpoints in the meantime.</summary>
-    private static Func<ulong, RunCase> SlowTransfers(Func<ulong, RunCase> shape, long bytesPerMs = SlowBytesPerMs) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Weather = run.Plan.Weather with { TransferBytesPerMs = bytesPerMs } } };
-    };
+    private static Func<ulong, RunCase> SlowTransfers(Func<ulong, RunCase> shape, long bytesPerMs = SlowBytesPerMs) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { Weather = run.Plan.Weather with { TransferBytesPerMs = bytesPerMs } } };
+        };
 }

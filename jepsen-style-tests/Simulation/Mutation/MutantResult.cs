@@ -7,7 +7,14 @@ namespace RaftQueue.Simulation;
 /// <param name="Seeds">The number of runs executed.</param>
 /// <param name="Control">How the catching run fails without the mutant; null if it passes.</param>
 /// <param name="Seconds">The elapsed time.</param>
-internal sealed record MutantResult(MutantCase Case, Finding? Finding, string Properties, int Seeds, string? Control, double Seconds)
+internal sealed record MutantResult(
+    MutantCase Case,
+    Finding? Finding,
+    string Properties,
+    int Seeds,
+    string? Control,
+    double Seconds
+)
 {
     public bool Caught => Finding is not null && Control is null;
 }

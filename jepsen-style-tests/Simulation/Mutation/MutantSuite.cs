@@ -25,7 +25,8 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
             worker.Start();
         }
 
-        foreach (Thread worker in threads) worker.Join();
+        foreach (Thread worker in threads)
+            worker.Join();
         return [.. _results.OrderBy(result => result.Case.Mutation)];
     }
 
@@ -34,7 +35,8 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
         while (true)
         {
             int index = Interlocked.Increment(ref _next) - 1;
-            if (index >= cases.Count) return;
+            if (index >= cases.Count)
+                return;
             MutantResult result = Hunt(cases[index]);
             lock (_gate)
             {
@@ -54,19 +56,28 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
             RunVerdict verdict = RunWith(mutantCase.Mutation, run);
             if (mutantCase.FindExpected(verdict.Findings) is not { } finding)
             {
-                if (verdict.Failed) others.Add(verdict.Headline);
+                if (verdict.Failed)
+                    others.Add(verdict.Headline);
                 continue;
             }
 
             RunVerdict control = RunWith(Mutant.None, run);
             File.WriteAllText(CaseCommands.PathOf($"planted-{mutantCase.Mutation}.json"), run.ToText());
-            if (control.Failed) CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
+            if (control.Failed)
+                CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
             string? alarm = control.Failed ? control.Headline : null;
             return new MutantResult(mutantCase, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
         }
 
         // The other findings help to explain why the mutant was not caught.
-        return new MutantResult(mutantCase, null, string.Join("; ", others.Distinct().Take(MaxOthers)), mutantCase.Seeds, null, watch.Elapsed.TotalSeconds);
+        return new MutantResult(
+            mutantCase,
+            null,
+            string.Join("; ", others.Distinct().Take(MaxOthers)),
+            mutantCase.Seeds,
+            null,
+            watch.Elapsed.TotalSeconds
+        );
     }
 
     public static RunVerdict RunWith(Mutant mutant, RunCase run)

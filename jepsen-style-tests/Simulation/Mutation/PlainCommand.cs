@@ -12,20 +12,35 @@ internal static class PlainCommand
 
     public static int Run(IReadOnlyList<string> names, int workers)
     {
-        List<MutantCase> cases = [.. MutantCommand.CasesOf(names).Select(mutantCase => mutantCase with { Seeds = MaxSeeds, Shape = Shapes.Any, Expected = null })];
+        List<MutantCase> cases =
+        [
+            .. MutantCommand
+                .CasesOf(names)
+                .Select(mutantCase => mutantCase with { Seeds = MaxSeeds, Shape = Shapes.Any, Expected = null }),
+        ];
         IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, firstSeed: 1).Run(Report);
         Console.WriteLine("\n  mutant                            plain seeds  findings");
         foreach (MutantResult result in results)
         {
             string seeds = result.Caught ? result.Seeds.ToString(CultureInfo.InvariantCulture) : $"> {MaxSeeds}";
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"  {result.Case.Mutation,-32}  {seeds,11}  {(result.Caught ? result.Properties : "")}"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  {result.Case.Mutation, -32}  {seeds, 11}  {(result.Caught ? result.Properties : "")}"
+                )
+            );
         }
 
         Console.WriteLine($"{results.Count(result => result.Caught)} of {results.Count} found by {MaxSeeds} plain seeds");
         return 0;
     }
 
-    private static void Report(MutantResult result) => Console.WriteLine(string.Create(
-        CultureInfo.InvariantCulture, $"{result.Case.Mutation}: {(result.Caught ? "found" : "not found")} after {result.Seeds} seeds, {result.Seconds:F0} s: {result.Finding?.Headline} {result.Control}"));
+    private static void Report(MutantResult result) =>
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{result.Case.Mutation}: {(result.Caught ? "found" : "not found")} after {result.Seeds} seeds, "
+                    + $"{result.Seconds:F0} s: {result.Finding?.Headline} {result.Control}"
+            )
+        );
 }

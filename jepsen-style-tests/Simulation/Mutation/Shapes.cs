@@ -11,157 +11,222 @@ internal static class Shapes
     /// <summary>Builds a short run with three nodes and one shard, in which only the given faults occur, frequently.</summary>
     public static Func<ulong, RunCase> Often(params FaultPattern[] patterns) => Often(3, 400, patterns);
 
-    public static Func<ulong, RunCase> Often(int nodes, long gapMs, params FaultPattern[] patterns) => seed =>
-    {
-        var streams = new RandomStreams(seed);
-        SeedPlan plan = SeedPlan.Draw(streams) with
+    public static Func<ulong, RunCase> Often(int nodes, long gapMs, params FaultPattern[] patterns) =>
+        seed =>
         {
-            Nodes = nodes,
-            Shards = 1,
-            DurationMs = 12_000,
-            FaultGapMs = gapMs,
-            Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
-            WrongClocks = [1],
-            Weather = seed % 2 == 0 ? new NetworkConditions() : new NetworkConditions { LossPercent = 3, LatePerMille = 10, LateMs = 300 },
+            var streams = new RandomStreams(seed);
+            SeedPlan plan = SeedPlan.Draw(streams) with
+            {
+                Nodes = nodes,
+                Shards = 1,
+                DurationMs = 12_000,
+                FaultGapMs = gapMs,
+                Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
+                WrongClocks = [1],
+                Weather =
+                    seed % 2 == 0
+                        ? new NetworkConditions()
+                        : new NetworkConditions
+                        {
+                            LossPercent = 3,
+                            LatePerMille = 10,
+                            LateMs = 300,
+                        },
+            };
+            return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 0) };
         };
-        return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 0) };
-    };
 
     /// <summary>
     /// Builds a run with rounds of a scripted fault sequence. Times, and salts that are 0, are generated separately for each
     /// round.
     /// </summary>
-    public static Func<ulong, RunCase> Rounds(int nodes, int rounds, long roundMs, Func<SplitMix64, FaultEvent[]> draw) => seed =>
-    {
-        RunCase run = Often(nodes, 1_000)(seed);
-        SplitMix64 random = new RandomStreams(seed).Open("rounds");
-        var events = new List<FaultEvent>();
-        for (int i = 0; i < rounds; i++)
+    public static Func<ulong, RunCase> Rounds(int nodes, int rounds, long roundMs, Func<SplitMix64, FaultEvent[]> draw) =>
+        seed =>
         {
-            long startMs = 1_500 + (i * roundMs);
-            events.AddRange(draw(random).Select(fault => fault with
+            RunCase run = Often(nodes, 1_000)(seed);
+            SplitMix64 random = new RandomStreams(seed).Open("rounds");
+            var events = new List<FaultEvent>();
+            for (int i = 0; i < rounds; i++)
             {
-                AtMs = startMs + fault.AtMs,
-                Salt = fault.Salt == 0 ? random.NextUInt64() : fault.Salt,
-            }));
-        }
+                long startMs = 1_500 + (i * roundMs);
+                events.AddRange(
+                    draw(random)
+                        .Select(fault =>
+                            fault with
+                            {
+                                AtMs = startMs + fault.AtMs,
+                                Salt = fault.Salt == 0 ? random.NextUInt64() : fault.Salt,
+                            }
+                        )
+                );
+            }
 
-        return run with
-        {
-            Plan = run.Plan with { DurationMs = 1_500 + (rounds * roundMs), Weather = new NetworkConditions(), HealsMajorityFirst = false },
-            Schedule = new FaultSchedule([.. events.OrderBy(fault => fault.AtMs)]),
+            return run with
+            {
+                Plan = run.Plan with
+                {
+                    DurationMs = 1_500 + (rounds * roundMs),
+                    Weather = new NetworkConditions(),
+                    HealsMajorityFirst = false,
+                },
+                Schedule = new FaultSchedule([.. events.OrderBy(fault => fault.AtMs)]),
+            };
         };
-    };
 
     /// <summary>Leaders fail one after the other and come back.</summary>
     public static FaultEvent[] LeadersFail(SplitMix64 random) =>
-        [new FaultEvent(random.NextBelow(120), random.NextBelow(2) == 0 ? FaultKind.Die : FaultKind.Isolate, Leader, DurationMs: 150 + random.NextBelow(700), Amount: 1)];
+        [
+            new FaultEvent(
+                random.NextBelow(120),
+                random.NextBelow(2) == 0 ? FaultKind.Die : FaultKind.Isolate,
+                Leader,
+                DurationMs: 150 + random.NextBelow(700),
+                Amount: 1
+            ),
+        ];
 
     /// <summary>Isolates a follower for so long that the log entries it needs are released.</summary>
     public static FaultEvent[] FollowerIsAwayForLong(SplitMix64 random) =>
         [new FaultEvent(0, FaultKind.Isolate, FaultTarget.Node(1 + (int)random.NextBelow(3)), DurationMs: 5_000)];
 
     /// <summary>Adds backups, more queues, and latency that keeps messages between shards in flight for longer.</summary>
-    public static Func<ulong, RunCase> BackingUp(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with
+    public static Func<ulong, RunCase> BackingUp(Func<ulong, RunCase> shape) =>
+        seed =>
         {
-            Plan = run.Plan with { Weather = new NetworkConditions { LatePerMille = 300, LateMs = 20 }, SpoilsState = false },
-            Workload = run.Workload with { TakesBackups = true, Queues = 5 },
+            RunCase run = shape(seed);
+            return run with
+            {
+                Plan = run.Plan with
+                {
+                    Weather = new NetworkConditions { LatePerMille = 300, LateMs = 20 },
+                    SpoilsState = false,
+                },
+                Workload = run.Workload with { TakesBackups = true, Queues = 5 },
+            };
         };
-    };
 
     private static FaultTarget Leader => FaultTarget.LeaderOf(0);
 
     /// <summary>Adds large payloads, which trigger checkpoints.</summary>
-    public static Func<ulong, RunCase> Big(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { BigPercent = 25 } };
-    };
+    public static Func<ulong, RunCase> Big(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { BigPercent = 25 } };
+        };
 
     /// <summary>Adds so many large payloads that checkpoints follow each other closely.</summary>
-    public static Func<ulong, RunCase> VeryBig(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { BigPercent = 70 } };
-    };
+    public static Func<ulong, RunCase> VeryBig(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { BigPercent = 70 } };
+        };
 
     /// <summary>Adds a final phase in which a bare majority must make progress while the other nodes stay broken.</summary>
-    public static Func<ulong, RunCase> MajorityFirst(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { HealsMajorityFirst = true } };
-    };
+    public static Func<ulong, RunCase> MajorityFirst(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { HealsMajorityFirst = true } };
+        };
 
     /// <summary>Adds a majority-only phase in which the other nodes can send but never receive.</summary>
-    public static Func<ulong, RunCase> MinorityStaysDeaf(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = MajorityFirst(shape)(seed);
-        return run with { Plan = run.Plan with { Affliction = FaultKind.Deafen } };
-    };
+    public static Func<ulong, RunCase> MinorityStaysDeaf(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = MajorityFirst(shape)(seed);
+            return run with { Plan = run.Plan with { Affliction = FaultKind.Deafen } };
+        };
 
     /// <summary>Uses three shards, whose leaders are balanced across the nodes by leadership transfers.</summary>
-    public static Func<ulong, RunCase> Shards(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Shards = 3 }, Workload = run.Workload with { Shards = 3 } };
-    };
+    public static Func<ulong, RunCase> Shards(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { Shards = 3 }, Workload = run.Workload with { Shards = 3 } };
+        };
 
     /// <summary>Uses clients that barely pause between calls.</summary>
-    public static Func<ulong, RunCase> Busy(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { Clients = 6, ThinkMs = 4 } };
-    };
+    public static Func<ulong, RunCase> Busy(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { Clients = 6, ThinkMs = 4 } };
+        };
 
     /// <summary>Adds purges, redrives, manual retries and bulk changes, which process one job per entry.</summary>
-    public static Func<ulong, RunCase> Operating(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { Operates = true, Settings = run.Workload.Settings with { OperationJobsPerEntry = 1 } } };
-    };
+    public static Func<ulong, RunCase> Operating(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with
+            {
+                Workload = run.Workload with
+                {
+                    Operates = true,
+                    Settings = run.Workload.Settings with { OperationJobsPerEntry = 1 },
+                },
+            };
+        };
 
     /// <summary>Adds paused and limited queues.</summary>
-    public static Func<ulong, RunCase> Limiting(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { Limits = true } };
-    };
+    public static Func<ulong, RunCase> Limiting(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { Limits = true } };
+        };
 
     /// <summary>Adds recurring schedules.</summary>
-    public static Func<ulong, RunCase> Scheduling(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { HasSchedules = true } };
-    };
+    public static Func<ulong, RunCase> Scheduling(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { HasSchedules = true } };
+        };
 
     /// <summary>Uses a network that often duplicates or reorders messages.</summary>
-    public static Func<ulong, RunCase> Replayed(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Weather = new NetworkConditions { ReplayPercent = 50, OvertakenPercent = 30 } } };
-    };
+    public static Func<ulong, RunCase> Replayed(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with
+            {
+                Plan = run.Plan with
+                {
+                    Weather = new NetworkConditions { ReplayPercent = 50, OvertakenPercent = 30 },
+                },
+            };
+        };
 
     /// <summary>Sets the number of clients and their pause between calls.</summary>
-    public static Func<ulong, RunCase> Clients(int clients, long thinkMs, Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Workload = run.Workload with { Clients = clients, ThinkMs = thinkMs } };
-    };
+    public static Func<ulong, RunCase> Clients(int clients, long thinkMs, Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { Clients = clients, ThinkMs = thinkMs } };
+        };
 
     /// <summary>Limits a node's in-flight requests so much that many are rejected.</summary>
-    public static Func<ulong, RunCase> Rejecting(int maxPendingRequests, Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { MaxPendingRequests = maxPendingRequests } };
-    };
+    public static Func<ulong, RunCase> Rejecting(int maxPendingRequests, Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { MaxPendingRequests = maxPendingRequests } };
+        };
 
     /// <summary>Uses a network that delays many messages.</summary>
-    public static Func<ulong, RunCase> Late(Func<ulong, RunCase> shape) => seed =>
-    {
-        RunCase run = shape(seed);
-        return run with { Plan = run.Plan with { Weather = new NetworkConditions { LatePerMille = 60, LateMs = 900 } } };
-    };
+    public static Func<ulong, RunCase> Late(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with
+            {
+                Plan = run.Plan with
+                {
+                    Weather = new NetworkConditions { LatePerMille = 60, LateMs = 900 },
+                },
+            };
+        };
 }

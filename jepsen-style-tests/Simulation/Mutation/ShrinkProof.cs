@@ -33,7 +33,8 @@ internal static class ShrinkProof
         for (ulong replay = 1; replay <= MaxRuns && failure is null; replay++)
         {
             // The original run must have many faults; shrunk runs may have any number.
-            if (RunProperty.Draw(replay).Schedule.Events.Count < MinInitialFaults) continue;
+            if (RunProperty.Draw(replay).Schedule.Events.Count < MinInitialFaults)
+                continue;
             failure = RunProperty.FindFailure(replay, MaxShrinkingRuns, run =>
             {
                 runs++;
@@ -53,7 +54,13 @@ internal static class ShrinkProof
         RunVerdict control = MutantSuite.RunWith(Mutant.None, RunCase.Parse(File.ReadAllText(path)));
         int before = failure.First.Schedule.Events.Count;
         int after = failure.Smallest.Schedule.Events.Count;
-        report($"{mutant}: {before} faults shrunk to {after} in {runs} runs, replayed from {path}: {again.Property}, without the mutant: {control.Property ?? "passes"}");
-        return before >= MinInitialFaults && after <= MaxFinalFaults && again.Property == failure.Verdict.Property && !control.Failed;
+        report(
+            $"{mutant}: {before} faults shrunk to {after} in {runs} runs, replayed from {path}: {again.Property}, "
+                + $"without the mutant: {control.Property ?? "passes"}"
+        );
+        return before >= MinInitialFaults
+            && after <= MaxFinalFaults
+            && again.Property == failure.Verdict.Property
+            && !control.Failed;
     }
 }

@@ -28,6 +28,7 @@ internal sealed class CapacityHog : IDisposable
     /// <summary>Closes all connections, which makes the node drop their requests.</summary>
     public void Dispose()
     {
-        foreach (Socket socket in _sockets) socket.Dispose();
+        foreach (Socket socket in _sockets)
+            socket.Dispose();
     }
 }

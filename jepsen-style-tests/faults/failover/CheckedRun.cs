@@ -27,16 +27,19 @@ internal sealed class CheckedRun(Cluster cluster, Verdict verdict, string direct
         using var run = new HistoryRun(cluster, verdict, directory, "checked run", seed, Enumerable.Repeat(cluster.All, Clients));
         for (int fault = 0; fault < faults; fault++)
         {
-            using (new CapacityHog(cluster.All[_random.Next(cluster.All.Count)], Capacity)) Thread.Sleep(OverloadDuration);
+            using (new CapacityHog(cluster.All[_random.Next(cluster.All.Count)], Capacity))
+                Thread.Sleep(OverloadDuration);
             Inject(fault);
         }
 
         (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
-        foreach ((string property, string? finding) in findings) verdict.Check($"checked run, seed {seed}: {finding ?? property}", finding is null);
+        foreach ((string property, string? finding) in findings)
+            verdict.Check($"checked run, seed {seed}: {finding ?? property}", finding is null);
 
         // A checker passes trivially if the history contains nothing for it to check.
         IReadOnlyList<(string What, int Count)> evidence = Evidence.Of(history);
-        foreach ((string what, int count) in evidence) verdict.Check($"checked run, seed {seed}: there are no {what}", count > 0);
+        foreach ((string what, int count) in evidence)
+            verdict.Check($"checked run, seed {seed}: there are no {what}", count > 0);
         Console.WriteLine($"checked run: {string.Join(", ", evidence.Select(one => $"{one.What} {one.Count:N0}"))}");
     }
 
@@ -68,10 +71,14 @@ internal sealed class CheckedRun(Cluster cluster, Verdict verdict, string direct
 
     private void Kill(params ClusterNode[] nodes)
     {
-        foreach (ClusterNode node in nodes) node.Send(Signals.Kill);
-        foreach (ClusterNode node in nodes) node.WaitForExit();
+        foreach (ClusterNode node in nodes)
+            node.Send(Signals.Kill);
+        foreach (ClusterNode node in nodes)
+            node.WaitForExit();
         Thread.Sleep(_random.Next(700));
-        foreach (ClusterNode node in nodes) node.Start();
-        foreach (ClusterNode node in nodes) verdict.Check($"checked run: node {node.Id} is ready after it was killed", node.WaitUntilReady(ReadyTimeout));
+        foreach (ClusterNode node in nodes)
+            node.Start();
+        foreach (ClusterNode node in nodes)
+            verdict.Check($"checked run: node {node.Id} is ready after it was killed", node.WaitUntilReady(ReadyTimeout));
     }
 }

@@ -22,7 +22,8 @@ internal static class Jobs
         for (int done = 0; done < jobs; done += Batch)
         {
             int status = socket.Exchange(request);
-            if (status != 201) throw new IOException($"An enqueue returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
+            if (status != 201)
+                throw new IOException($"An enqueue returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
         }
     }
 
@@ -35,18 +36,21 @@ internal static class Jobs
     /// </summary>
     public static List<string> LeaseAll(ClusterNode node, string queue)
     {
-        byte[] body = Encoding.ASCII.GetBytes(string.Create(
-            CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{Batch}},"leaseMs":3600000}"""));
+        byte[] body = Encoding.ASCII.GetBytes(
+            string.Create(CultureInfo.InvariantCulture, $$"""{"queues":["{{queue}}"],"maxJobs":{{Batch}},"leaseMs":3600000}""")
+        );
         byte[] request = HttpSocket.Request(node.Address, "POST", "/v1/leases", null, body);
         using var socket = new HttpSocket(node.Address, Timeout);
         var ids = new List<string>();
         while (true)
         {
             int status = socket.Exchange(request);
-            if (status != 200) throw new IOException($"A lease request returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
+            if (status != 200)
+                throw new IOException($"A lease request returned {status}: {Encoding.UTF8.GetString(socket.Body)}");
             using JsonDocument document = JsonDocument.Parse(socket.Body.ToArray());
             JsonElement jobs = document.RootElement.GetProperty("jobs");
-            if (jobs.GetArrayLength() == 0) return ids;
+            if (jobs.GetArrayLength() == 0)
+                return ids;
             ids.AddRange(jobs.EnumerateArray().Select(job => job.GetProperty("id").GetString()!));
         }
     }

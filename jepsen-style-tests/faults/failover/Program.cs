@@ -16,9 +16,12 @@ int port = Option("--port", 8610);
 var verdict = new Verdict();
 try
 {
-    if (trials > 0) RunTrials();
-    if (faults > 0) RunChecked();
-    if (waiting > 0) MeasureMemory();
+    if (trials > 0)
+        RunTrials();
+    if (faults > 0)
+        RunChecked();
+    if (waiting > 0)
+        MeasureMemory();
 }
 catch (Exception exception) when (exception is IOException or SocketException)
 {
@@ -31,7 +34,9 @@ return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 void RunTrials()
 {
     using var cluster = new Cluster(program, Path.Combine(directory, "trials"), port);
-    Console.WriteLine($"new cluster, from starting three processes until all are ready: {cluster.Start().TotalMilliseconds:0} ms");
+    Console.WriteLine(
+        $"new cluster, from starting three processes until all are ready: {cluster.Start().TotalMilliseconds:0} ms"
+    );
     var run = new Trials(cluster, verdict, "failover");
     run.Run("kill -9 of the leader", Signals.Kill, trials);
     run.Run("SIGTERM of the leader", Signals.Terminate, trials);
@@ -46,7 +51,12 @@ void RunTrials()
 
 void RunChecked()
 {
-    using var cluster = new Cluster(program, Path.Combine(directory, "judged"), port, $"\"MaxPendingRequests\": {CheckedRun.Capacity},");
+    using var cluster = new Cluster(
+        program,
+        Path.Combine(directory, "judged"),
+        port,
+        $"\"MaxPendingRequests\": {CheckedRun.Capacity},"
+    );
     cluster.Start();
     new CheckedRun(cluster, verdict, Path.Combine(directory, "judged"), seed).Run(faults);
 }
@@ -70,7 +80,8 @@ void MeasureMemory()
 void PrintResidentMemory(Cluster cluster, string label)
 {
     IEnumerable<string> sizes = cluster.All.Select(node =>
-        $"node {node.Id} {Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0:0} MiB");
+        $"node {node.Id} {Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0:0} MiB"
+    );
     Console.WriteLine($"resident memory, {label}: {string.Join(", ", sizes)}");
 }
 

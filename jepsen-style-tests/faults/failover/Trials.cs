@@ -31,12 +31,17 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
             leader.Send(signal);
             int code = signal == Signals.Stop ? 0 : leader.WaitForExit();
             end.Add(GetElapsedTime(gone).TotalMilliseconds);
-            if (signal == Signals.Terminate) verdict.Check($"{name} {trial}: the node exits with 0 (got {code})", code == 0);
+            if (signal == Signals.Terminate)
+                verdict.Check($"{name} {trial}: the node exits with 0 (got {code})", code == 0);
             bool confirmed = WaitForBoth(writers, gone);
-            verdict.Check($"{name} {trial}: both survivors confirm an enqueue within {RecoveryTimeout.TotalSeconds} s", confirmed);
+            verdict.Check(
+                $"{name} {trial}: both survivors confirm an enqueue within {RecoveryTimeout.TotalSeconds} s",
+                confirmed
+            );
             Thread.Sleep(LeadOut);
             Confirmation[] all = [.. writers.SelectMany(writer => writer.Stop()).OrderBy(confirmation => confirmation.Received)];
-            foreach (Confirmation confirmation in all) Confirmed.Add(confirmation.Job);
+            foreach (Confirmation confirmation in all)
+                Confirmed.Add(confirmation.Job);
             if (confirmed)
             {
                 long[] firsts = [.. writers.Select(writer => writer.FirstSentAfter(gone)!.Value.Received)];
@@ -47,27 +52,36 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
 
             rejected += writers.Sum(writer => writer.Rejected);
             unknown += writers.Sum(writer => writer.Unknown);
-            foreach (Writer writer in writers) writer.Dispose();
-            if (signal == Signals.Stop) leader.Send(Signals.Continue);
-            else ready.Add(Cluster.Start(leader).TotalMilliseconds);
+            foreach (Writer writer in writers)
+                writer.Dispose();
+            if (signal == Signals.Stop)
+                leader.Send(Signals.Continue);
+            else
+                ready.Add(Cluster.Start(leader).TotalMilliseconds);
             Console.Error.WriteLine(
-                $"{name} {trial}: next confirmed after {next.LastOrDefault():0} ms, longest gap {gap.LastOrDefault():0} ms, back after {ready.LastOrDefault():0} ms");
+                $"{name} {trial}: next confirmed after {next.LastOrDefault():0} ms, "
+                    + $"longest gap {gap.LastOrDefault():0} ms, back after {ready.LastOrDefault():0} ms"
+            );
         }
 
         Console.WriteLine($"{name}, {trials} trials");
         PrintStatistics("  until the next confirmed enqueue", next);
         PrintStatistics("  until both survivors confirmed one", both);
         PrintStatistics("  longest time without a confirmation", gap);
-        if (signal == Signals.Terminate) PrintStatistics("  until the process exited", end);
+        if (signal == Signals.Terminate)
+            PrintStatistics("  until the process exited", end);
         PrintStatistics("  restarted, start to ready", ready);
-        Console.WriteLine($"  enqueues rejected {rejected:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}");
+        Console.WriteLine(
+            $"  enqueues rejected {rejected:N0}, outcome unknown {unknown:N0}, confirmed so far {Confirmed.Count:N0}"
+        );
     }
 
     private static bool WaitForBoth(Writer[] writers, long timestamp)
     {
         while (GetElapsedTime(timestamp) < RecoveryTimeout)
         {
-            if (Array.TrueForAll(writers, writer => writer.FirstSentAfter(timestamp) is not null)) return true;
+            if (Array.TrueForAll(writers, writer => writer.FirstSentAfter(timestamp) is not null))
+                return true;
             Thread.Sleep(1);
         }
 
@@ -80,8 +94,12 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         double longest = 0;
         for (int i = 1; i < ordered.Length; i++)
         {
-            if (ordered[i].Received < signalled) continue;
-            longest = Math.Max(longest, GetElapsedTime(Math.Max(ordered[i - 1].Received, signalled), ordered[i].Received).TotalMilliseconds);
+            if (ordered[i].Received < signalled)
+                continue;
+            longest = Math.Max(
+                longest,
+                GetElapsedTime(Math.Max(ordered[i - 1].Received, signalled), ordered[i].Received).TotalMilliseconds
+            );
         }
 
         return longest;
@@ -89,8 +107,11 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
 
     private static void PrintStatistics(string name, List<double> milliseconds)
     {
-        if (milliseconds.Count == 0) return;
+        if (milliseconds.Count == 0)
+            return;
         milliseconds.Sort();
-        Console.WriteLine($"{name,-38} p50 {milliseconds[(milliseconds.Count - 1) / 2],7:0.0} ms   max {milliseconds[^1],7:0.0} ms");
+        Console.WriteLine(
+            $"{name, -38} p50 {milliseconds[(milliseconds.Count - 1) / 2], 7:0.0} ms   max {milliseconds[^1], 7:0.0} ms"
+        );
     }
 }

@@ -61,12 +61,15 @@ internal sealed class Writer : IDisposable
                 long received = GetTimestamp();
                 if (status == 201)
                 {
-                    lock (_confirmed) _confirmed.Add(new Confirmation(sent, received, JobId(_socket.Body)));
+                    lock (_confirmed)
+                        _confirmed.Add(new Confirmation(sent, received, JobId(_socket.Body)));
                     continue;
                 }
 
-                if (status is 429 or 503) Rejected++;
-                else Unknown++;
+                if (status is 429 or 503)
+                    Rejected++;
+                else
+                    Unknown++;
             }
             catch (Exception exception) when (exception is SocketException or IOException)
             {

@@ -1,5 +1,5 @@
-using RaftQueue.FsyncError;
 using RaftQueue.Consensus;
+using RaftQueue.FsyncError;
 using RaftQueue.Primitives;
 using RaftQueue.Storage;
 
@@ -7,13 +7,19 @@ using RaftQueue.Storage;
 // disk error. With "twice" instead of a count, it syncs one file twice, as two loops that share the file would.
 // Usage: RaftQueue.FsyncError DIRECTORY COUNT|twice
 string directory = args[0];
-if (args[1] == "twice") return TwoSyncs.Run(directory);
+if (args[1] == "twice")
+    return TwoSyncs.Run(directory);
 int count = int.Parse(args[1]);
 var clock = new MonotonicClock();
 var shard = new ShardId(0);
 try
 {
-    using WriteAheadLog log = WriteAheadLog.Open(SystemDisk.Create(), clock, directory, new WalOptions { SegmentBytes = 1024 * 1024 });
+    using WriteAheadLog log = WriteAheadLog.Open(
+        SystemDisk.Create(),
+        clock,
+        directory,
+        new WalOptions { SegmentBytes = 1024 * 1024 }
+    );
     log.Attach(new ReportPrinter(), static () => { }, static () => { });
     RecoveredShard recovered = log.Recovered(shard);
     Console.WriteLine($"recovered {recovered.LastIndex} damage {recovered.CorruptionReport ?? "none"}");
@@ -21,7 +27,8 @@ try
     LogIndex next = recovered.LastIndex.Next;
     for (int done = 0; done < count; done++, next = next.Next)
     {
-        if (done % 5 == 0) log.SaveHardState(shard, new HardState(new Term(term.Value + done), NodeId.None));
+        if (done % 5 == 0)
+            log.SaveHardState(shard, new HardState(new Term(term.Value + done), NodeId.None));
         log.Append(shard, [LogEntry.TermStart(shard, term, next, clock.WallUnixMs)]);
         log.RunOnce();
     }

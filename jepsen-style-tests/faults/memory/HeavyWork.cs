@@ -25,14 +25,20 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     {
         RaftQueueClient[] clients = [.. nodes.Select(node => new RaftQueueClient(node.Address))];
         using var end = new CancellationTokenSource(duration);
-        for (int number = 0; number < SmallJobs; number++) await clients[0].EnqueueAsync(SmallQueue(number), new NewJob(), cancellationToken: CancellationToken.None);
-        await Task.WhenAll(
-        [
-            .. Enumerable.Range(0, Movers).Select(number => RepeatAsync(() => MoveAsync(clients[number % clients.Length], number), end.Token)),
-            .. Enumerable.Range(0, Workers).Select(number => RepeatAsync(() => WorkAsync(clients[number % clients.Length], number), end.Token)),
+        for (int number = 0; number < SmallJobs; number++)
+            await clients[0].EnqueueAsync(SmallQueue(number), new NewJob(), cancellationToken: CancellationToken.None);
+        await Task.WhenAll([
+            .. Enumerable
+                .Range(0, Movers)
+                .Select(number => RepeatAsync(() => MoveAsync(clients[number % clients.Length], number), end.Token)),
+            .. Enumerable
+                .Range(0, Workers)
+                .Select(number => RepeatAsync(() => WorkAsync(clients[number % clients.Length], number), end.Token)),
         ]);
-        foreach (RaftQueueClient client in clients) client.Dispose();
-        if (_batches == 0 || _small == 0) throw new IOException("The workload made no progress.");
+        foreach (RaftQueueClient client in clients)
+            client.Dispose();
+        if (_batches == 0 || _small == 0)
+            throw new IOException("The workload made no progress.");
         return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_rejected:N0} calls rejected";
     }
 

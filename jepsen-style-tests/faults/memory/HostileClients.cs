@@ -24,7 +24,9 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(3);
 
-    private readonly byte[] _head = Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: {nodes[0].Address.Authority}\r\nX: {new string('x', 5000)}");
+    private readonly byte[] _head = Encoding.ASCII.GetBytes(
+        $"GET / HTTP/1.1\r\nHost: {nodes[0].Address.Authority}\r\nX: {new string('x', 5000)}"
+    );
     private readonly byte[] _shortBody = Enqueue(nodes[0], 60_000);
     private readonly byte[] _longBody = Enqueue(nodes[0], 1_040_000, jobs: 8);
     private byte[] _reads = [];
@@ -35,19 +37,30 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
     public async Task RunAsync(CancellationToken end)
     {
         using var client = new RaftQueueClient(nodes[0].Address);
-        EnqueuedJob job = await client.EnqueueAsync("unread", new NewJob { Payload = JsonText.FromString(new string('x', 1_000_000)) }, cancellationToken: end);
-        _reads = [.. Enumerable.Repeat(HttpSocket.Request(nodes[0].Address, "GET", $"/v1/jobs/{job.Id}", null, []), 20).SelectMany(static read => read)];
+        EnqueuedJob job = await client.EnqueueAsync(
+            "unread",
+            new NewJob { Payload = JsonText.FromString(new string('x', 1_000_000)) },
+            cancellationToken: end
+        );
+        _reads =
+        [
+            .. Enumerable
+                .Repeat(HttpSocket.Request(nodes[0].Address, "GET", $"/v1/jobs/{job.Id}", null, []), 20)
+                .SelectMany(static read => read),
+        ];
         var all = new List<Task>();
         for (int number = 0; number < PerNode * nodes.Count; number++)
         {
             all.Add(StayConnectedAsync(nodes[number % nodes.Count].Address.Port, number / nodes.Count, end));
 
             // A listener drops most connections if thousands arrive together, and TCP takes seconds to retry.
-            if (number % 100 == 0) await Task.Delay(10, CancellationToken.None);
+            if (number % 100 == 0)
+                await Task.Delay(10, CancellationToken.None);
         }
 
         await Task.WhenAll(all);
-        if (_opened < PerNode) throw new IOException($"Only {_opened} hostile connections could be opened.");
+        if (_opened < PerNode)
+            throw new IOException($"Only {_opened} hostile connections could be opened.");
     }
 
     public override string ToString() => $"{_opened:N0} connections, {_closed:N0} of them rejected or closed by the nodes";
@@ -64,7 +77,11 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
         while (!end.IsCancellationRequested)
         {
             // The tiny receive buffer keeps responses queued on the node. Closing with a reset frees the local port immediately.
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096, LingerState = new LingerOption(true, 0) };
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp)
+            {
+                ReceiveBufferSize = 4096,
+                LingerState = new LingerOption(true, 0),
+            };
             try
             {
                 await socket.ConnectAsync(IPAddress.Loopback, port, end);
@@ -85,9 +102,12 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
 
     private async Task ActAsync(Socket socket, int number, CancellationToken end)
     {
-        if (number < SlowHeads) await TrickleAsync(socket, _head, end);
-        else if (number < SlowBodies) await TrickleAsync(socket, _shortBody, end);
-        else if (number < LargeBodies) await SendAsync(socket, _longBody, end);
+        if (number < SlowHeads)
+            await TrickleAsync(socket, _head, end);
+        else if (number < SlowBodies)
+            await TrickleAsync(socket, _shortBody, end);
+        else if (number < LargeBodies)
+            await SendAsync(socket, _longBody, end);
         else if (number < UnreadReplies)
         {
             await SendAsync(socket, _reads, end);
@@ -111,6 +131,7 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
 
     private static async Task SendAsync(Socket socket, ReadOnlyMemory<byte> request, CancellationToken end)
     {
-        while (!request.IsEmpty) request = request[await socket.SendAsync(request, end)..];
+        while (!request.IsEmpty)
+            request = request[await socket.SendAsync(request, end)..];
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftQueue.Client;
-using RaftQueue.Memory;
 using RaftQueue.Harness;
+using RaftQueue.Memory;
 
 // Usage: RaftQueue.Memory RAFTQUEUE DIRECTORY [--port N] [--seconds N] [--budget N]
 const int OverheadMiB = 512; // the overhead that docs/operations/configuration.md allows a node in addition to its budget
@@ -21,7 +21,10 @@ try
         foreach (ClusterNode node in cluster.All)
         {
             long peak = PeakMiB(node);
-            verdict.Check($"node {node.Id} uses at most {budgetMiB + OverheadMiB} MiB (peak {peak})", peak <= budgetMiB + OverheadMiB);
+            verdict.Check(
+                $"node {node.Id} uses at most {budgetMiB + OverheadMiB} MiB (peak {peak})",
+                peak <= budgetMiB + OverheadMiB
+            );
         }
 
         cluster.KillAll();
@@ -59,14 +62,20 @@ async Task SurviveAsync(Cluster cluster)
     }
 
     Console.WriteLine($"hostile load; {crowd}");
-    foreach (ClusterNode node in cluster.All) PeakMiB(node);
-    foreach (ClusterNode node in cluster.All) node.Send(Signals.Terminate);
-    foreach (ClusterNode node in cluster.All) verdict.Check($"node {node.Id} survives and shuts down gracefully", node.WaitForExit() == 0);
+    foreach (ClusterNode node in cluster.All)
+        PeakMiB(node);
+    foreach (ClusterNode node in cluster.All)
+        node.Send(Signals.Terminate);
+    foreach (ClusterNode node in cluster.All)
+        verdict.Check($"node {node.Id} survives and shuts down gracefully", node.WaitForExit() == 0);
     cluster.Start(); // restart, so that only data on disk counts
     foreach (SteadyClient client in clients)
     {
         int missing = await client.CountMissingAsync();
-        Console.WriteLine($"  a well-behaved client completed {client.Acks:N0} acks, and {missing:N0} of its {client.Confirmed:N0} confirmed jobs are missing");
+        Console.WriteLine(
+            $"  a well-behaved client completed {client.Acks:N0} acks, "
+                + $"and {missing:N0} of its {client.Confirmed:N0} confirmed jobs are missing"
+        );
         verdict.Check("acks succeed", client.Acks > 0);
         verdict.Check("no confirmed job is missing", missing == 0);
     }
@@ -76,7 +85,12 @@ async Task SurviveAsync(Cluster cluster)
 
 Cluster Start(string name, int shards)
 {
-    var cluster = new Cluster(program, Path.Combine(directory, name), port, $"\"MemoryBudgetMiB\": {budgetMiB}, \"Shards\": {shards},");
+    var cluster = new Cluster(
+        program,
+        Path.Combine(directory, name),
+        port,
+        $"\"MemoryBudgetMiB\": {budgetMiB}, \"Shards\": {shards},"
+    );
     cluster.Start();
     return cluster;
 }
@@ -85,11 +99,13 @@ Cluster Start(string name, int shards)
 long PeakMiB(ClusterNode node)
 {
     const string field = "VmHWM:";
-    string line = File.ReadLines($"/proc/{node.ProcessId}/status").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal))
+    string line = File.ReadLines($"/proc/{node.ProcessId}/status")
+        .FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal))
         ?? throw new IOException($"Node {node.Id} has exited; see {node.LogFile}.");
     long peak = long.Parse(line.AsSpan(field.Length).Trim().TrimEnd(" kB"), CultureInfo.InvariantCulture) / 1024;
     Console.WriteLine($"  node {node.Id} peaked at {peak} MiB");
     return peak;
 }
 
-int Option(string name, int fallback) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1], CultureInfo.InvariantCulture) : fallback;
+int Option(string name, int fallback) =>
+    Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1], CultureInfo.InvariantCulture) : fallback;

@@ -24,10 +24,10 @@ internal sealed class SteadyClient(Uri server)
             await _client.EnqueueAsync(queue, new NewJob());
             foreach (Job job in await _client.LeaseAsync(new LeaseRequest([queue])))
             {
-                if ((await _client.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok) _states[job.Id] = JobState.Succeeded;
+                if ((await _client.AckAsync(job.Lease!.Token!)).Status == LeaseStatus.Ok)
+                    _states[job.Id] = JobState.Succeeded;
             }
-        }
-        while (!end.IsCancellationRequested);
+        } while (!end.IsCancellationRequested);
     }
 
     /// <summary>
@@ -38,7 +38,8 @@ internal sealed class SteadyClient(Uri server)
         int missing = 0;
         foreach ((string id, JobState state) in _states)
         {
-            if ((await _client.GetJobAsync(id))?.State != state) missing++;
+            if ((await _client.GetJobAsync(id))?.State != state)
+                missing++;
         }
 
         return missing;

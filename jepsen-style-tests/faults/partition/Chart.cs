@@ -23,13 +23,22 @@ internal sealed class Chart
     /// <param name="max">The highest value.</param>
     /// <param name="isLogarithmic">Whether the value axis is logarithmic, starting at 1.</param>
     /// <param name="ticks">The ticks of the value axis and their labels.</param>
-    public Chart(string title, RunSummary timeline, double seconds, double max, bool isLogarithmic, IEnumerable<(double Value, string Text)> ticks)
+    public Chart(
+        string title,
+        RunSummary timeline,
+        double seconds,
+        double max,
+        bool isLogarithmic,
+        IEnumerable<(double Value, string Text)> ticks
+    )
     {
         (_seconds, _max, _isLogarithmic) = (seconds, max, isLogarithmic);
         Add($"""<svg viewBox="0 0 {Left + Width + 20} {Top + Height + 26}" role="img" aria-label="{title}">""");
         foreach (RunSummary.FaultImpact fault in timeline.Faults)
         {
-            Add($"""<rect class="fault {Options.NameOf(fault.Injected.Fault.Kind)}" x="{X(fault.Start):0.0}" y="{Top}" width="{X(fault.End) - X(fault.Start):0.0}" height="{Height}">""");
+            Add(
+                $"""<rect class="fault {Options.NameOf(fault.Injected.Fault.Kind)}" x="{X(fault.Start):0.0}" y="{Top}" width="{X(fault.End) - X(fault.Start):0.0}" height="{Height}">"""
+            );
             Add($"<title>{WebUtility.HtmlEncode(fault.Injected.ToString())}</title></rect>");
         }
 
@@ -40,9 +49,12 @@ internal sealed class Chart
         }
 
         double step = Math.Max(1, Math.Ceiling(seconds / 12 / 5) * 5);
-        for (double second = 0; second <= seconds; second += step) Add($"""<text x="{X(second):0.0}" y="{Top + Height + 18}" text-anchor="middle">{second:0} s</text>""");
+        for (double second = 0; second <= seconds; second += step)
+            Add($"""<text x="{X(second):0.0}" y="{Top + Height + 18}" text-anchor="middle">{second:0} s</text>""");
         foreach (double leader in timeline.NewLeaders)
-            Add($"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>another node leads from here on</title></line>""");
+            Add(
+                $"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>another node leads from here on</title></line>"""
+            );
     }
 
     /// <summary>Adds a line with one value per second. A null value leaves a gap.</summary>
@@ -52,7 +64,8 @@ internal sealed class Chart
         bool isOpen = false;
         foreach ((int second, double? value) in values.Index())
         {
-            if (value is { } known) path.Append(CultureInfo.InvariantCulture, $"{(isOpen ? 'L' : 'M')}{X(second + 0.5):0.0} {Y(known):0.0}h0.1");
+            if (value is { } known)
+                path.Append(CultureInfo.InvariantCulture, $"{(isOpen ? 'L' : 'M')}{X(second + 0.5):0.0} {Y(known):0.0}h0.1");
             isOpen = value is not null;
         }
 

@@ -11,10 +11,18 @@ internal sealed class ContainerNode : ClusterNode
     private NodeEndpoints? _place;
 
     private ContainerNode(int id, string container, JsonElement details)
-        : base(id, new Uri($"http://127.0.0.1:{details.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"))
+        : base(
+            id,
+            new Uri(
+                $"http://127.0.0.1:{details.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"
+            )
+        )
     {
         _container = container;
-        JsonElement volume = details.GetProperty("Mounts").EnumerateArray().Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
+        JsonElement volume = details
+            .GetProperty("Mounts")
+            .EnumerateArray()
+            .Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
         DataDirectory = $"{volume.GetProperty("Source")}/data";
     }
 
@@ -34,7 +42,16 @@ internal sealed class ContainerNode : ClusterNode
     {
         string project = Environment.GetEnvironmentVariable("COMPOSE_PROJECT_NAME")!;
         string container = Tool.Run(
-            "docker", ["ps", "-aq", "--filter", $"label=com.docker.compose.project={project}", "--filter", $"label=com.docker.compose.service=node{id}"]);
+            "docker",
+            [
+                "ps",
+                "-aq",
+                "--filter",
+                $"label=com.docker.compose.project={project}",
+                "--filter",
+                $"label=com.docker.compose.service=node{id}",
+            ]
+        );
         return new ContainerNode(id, container, Inspect(container));
     }
 
@@ -42,12 +59,22 @@ internal sealed class ContainerNode : ClusterNode
     {
         Tool.Run("docker", ["start", _container]);
         JsonElement network = Inspect(_container).GetProperty("NetworkSettings");
-        JsonElement raft = network.GetProperty("Networks").EnumerateObject().Single(one => one.Name.EndsWith("_raft", StringComparison.Ordinal)).Value;
-        _place = new NodeEndpoints(raft.GetProperty("IPAddress").GetString()!, HttpPort: 8080, PeerPort: 9090, network.GetProperty("SandboxKey").GetString());
+        JsonElement raft = network
+            .GetProperty("Networks")
+            .EnumerateObject()
+            .Single(one => one.Name.EndsWith("_raft", StringComparison.Ordinal))
+            .Value;
+        _place = new NodeEndpoints(
+            raft.GetProperty("IPAddress").GetString()!,
+            HttpPort: 8080,
+            PeerPort: 9090,
+            network.GetProperty("SandboxKey").GetString()
+        );
     }
 
     /// <summary>Signals through Docker, which would immediately restart a node that was killed in any other way.</summary>
-    public override void Send(int signal) => Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
+    public override void Send(int signal) =>
+        Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
 
     public override int WaitForExit()
     {
@@ -56,9 +83,7 @@ internal sealed class ContainerNode : ClusterNode
         return code;
     }
 
-    public override void Dispose()
-    {
-    }
+    public override void Dispose() { }
 
     private static JsonElement Inspect(string container) => JsonElement.Parse(Tool.Run("docker", ["inspect", container]))[0];
 }

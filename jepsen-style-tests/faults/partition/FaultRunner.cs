@@ -30,17 +30,26 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
 
     private void Begin(Fault fault)
     {
-        ClusterNode wanted = fault.Node is { } id ? cluster.All[id - 1] : cluster.Leader(cluster.All.Where(node => !IsDown(node))) ?? cluster.All[0];
+        ClusterNode wanted = fault.Node is { } id
+            ? cluster.All[id - 1]
+            : cluster.Leader(cluster.All.Where(node => !IsDown(node))) ?? cluster.All[0];
         bool isProcessFault = fault.Kind is FaultKind.Kill or FaultKind.Pause;
         // If the node is already down, stop the next one instead.
-        ClusterNode? target = cluster.All.Skip(wanted.Id - 1).Concat(cluster.All).FirstOrDefault(node => !isProcessFault || !IsDown(node));
-        if (target is null) return;
+        ClusterNode? target = cluster
+            .All.Skip(wanted.Id - 1)
+            .Concat(cluster.All)
+            .FirstOrDefault(node => !isProcessFault || !IsDown(node));
+        if (target is null)
+            return;
         var injected = new InjectedFault(fault, target.Id, cluster.All.Count, calls.NowNs());
         _injected.Add(injected);
         _open.Add((injected, NowMs() + fault.DurationMs));
-        if (fault.Kind == FaultKind.Pause) target.Send(Signals.Stop);
-        else if (fault.Kind == FaultKind.Kill) Kill(target);
-        else ApplyCuts();
+        if (fault.Kind == FaultKind.Pause)
+            target.Send(Signals.Stop);
+        else if (fault.Kind == FaultKind.Kill)
+            Kill(target);
+        else
+            ApplyCuts();
     }
 
     private void HealUntil(double ms)
@@ -50,9 +59,12 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
             SleepUntil(next.EndMs);
             _open.Remove(next);
             ClusterNode node = cluster.All[next.Fault.Node - 1];
-            if (next.Fault.Fault.Kind == FaultKind.Pause) node.Send(Signals.Continue);
-            else if (next.Fault.Fault.Kind == FaultKind.Kill) node.Start();
-            if (next.Fault.Fault.Kind != FaultKind.Pause) ApplyCuts(); // a restarted container has no firewall rules
+            if (next.Fault.Fault.Kind == FaultKind.Pause)
+                node.Send(Signals.Continue);
+            else if (next.Fault.Fault.Kind == FaultKind.Kill)
+                node.Start();
+            if (next.Fault.Fault.Kind != FaultKind.Pause)
+                ApplyCuts(); // a restarted container has no firewall rules
             next.Fault.EndNs = calls.NowNs();
         }
     }
@@ -63,7 +75,8 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
         node.WaitForExit();
     }
 
-    private void ApplyCuts() => network.Cut([.. _open.SelectMany(open => open.Fault.Fault.CutLinks(open.Fault.Node, cluster.All.Count)).Distinct()]);
+    private void ApplyCuts() =>
+        network.Cut([.. _open.SelectMany(open => open.Fault.Fault.CutLinks(open.Fault.Node, cluster.All.Count)).Distinct()]);
 
     private bool IsDown(ClusterNode node) =>
         _open.Exists(open => open.Fault.Node == node.Id && open.Fault.Fault.Kind is FaultKind.Kill or FaultKind.Pause);

@@ -19,5 +19,14 @@ internal sealed record Guarantee(string Text, string? Finding)
     ];
 
     public static IReadOnlyList<Guarantee> Of(IReadOnlyList<(string Property, string? Finding)> findings) =>
-        [.. All.Select(one => new Guarantee(one.Text, findings.FirstOrDefault(found => found.Finding is not null && one.Properties.Contains(found.Property, StringComparer.Ordinal)).Finding))];
+        [
+            .. All.Select(one => new Guarantee(
+                one.Text,
+                findings
+                    .FirstOrDefault(found =>
+                        found.Finding is not null && one.Properties.Contains(found.Property, StringComparer.Ordinal)
+                    )
+                    .Finding
+            )),
+        ];
 }

@@ -11,26 +11,29 @@ internal sealed record InjectedFault(Fault Fault, int Node, int Nodes, long Star
     public long EndNs { get; set; }
 
     /// <summary>The machines that cannot work with the others during the fault.</summary>
-    public IEnumerable<int> UnavailableNodes => Fault.Kind switch
-    {
-        FaultKind.Cut => Enumerable.Range(0, Nodes / 2).Select(at => ((Node - 1 + at) % Nodes) + 1),
-        FaultKind.Bridge or FaultKind.Ring => [],
-        _ => [Node],
-    };
+    public IEnumerable<int> UnavailableNodes =>
+        Fault.Kind switch
+        {
+            FaultKind.Cut => Enumerable.Range(0, Nodes / 2).Select(at => ((Node - 1 + at) % Nodes) + 1),
+            FaultKind.Bridge or FaultKind.Ring => [],
+            _ => [Node],
+        };
 
     /// <summary>Returns a human-readable description.</summary>
     public override string ToString() => char.ToUpperInvariant(Text[0]) + Text[1..];
 
-    private string Text => Fault.Kind switch
-    {
-        FaultKind.Cut => $"{Machines(0, Nodes / 2)} cut off from the others",
-        FaultKind.OneWay when Fault.IsDeaf => $"{Machines(0, 1)} can send to the others but receives nothing from them",
-        FaultKind.OneWay => $"{Machines(0, 1)} receives from the others but cannot send to them",
-        FaultKind.Bridge => $"{Machines(0, Nodes / 2)} and {Machines((Nodes / 2) + 1, Nodes / 2)} cannot reach each other, {Machines(Nodes / 2, 1)} reaches all",
-        FaultKind.Ring => "every machine reaches only its two neighbours",
-        FaultKind.Kill => $"{Machines(0, 1)} is killed without warning and restarts later",
-        _ => $"{Machines(0, 1)} freezes and resumes later",
-    };
+    private string Text =>
+        Fault.Kind switch
+        {
+            FaultKind.Cut => $"{Machines(0, Nodes / 2)} cut off from the others",
+            FaultKind.OneWay when Fault.IsDeaf => $"{Machines(0, 1)} can send to the others but receives nothing from them",
+            FaultKind.OneWay => $"{Machines(0, 1)} receives from the others but cannot send to them",
+            FaultKind.Bridge => $"{Machines(0, Nodes / 2)} and {Machines((Nodes / 2) + 1, Nodes / 2)} cannot reach each other, "
+                + $"{Machines(Nodes / 2, 1)} reaches all",
+            FaultKind.Ring => "every machine reaches only its two neighbours",
+            FaultKind.Kill => $"{Machines(0, 1)} is killed without warning and restarts later",
+            _ => $"{Machines(0, 1)} freezes and resumes later",
+        };
 
     /// <summary>
     /// Names consecutive machines, starting at a position relative to the target as in <see cref="Fault.CutLinks"/>.

@@ -19,15 +19,20 @@ internal sealed class Network(Cluster cluster)
     {
         foreach (ClusterNode node in cluster.All)
         {
-            if (node.Place is not { } place) continue;
+            if (node.Place is not { } place)
+                continue;
             var rules = new StringBuilder("*filter\n");
             foreach ((int from, int to) in links)
             {
-                if (to == node.Id && cluster.All[from - 1].Place is { } sender) rules.Append(CultureInfo.InvariantCulture, $"-A INPUT -s {sender.Host} -j DROP\n");
+                if (to == node.Id && cluster.All[from - 1].Place is { } sender)
+                    rules.Append(CultureInfo.InvariantCulture, $"-A INPUT -s {sender.Host} -j DROP\n");
             }
 
             string inside = $"--net={place.NetworkNamespace}";
-            Lost += Tool.Run("nsenter", [inside, "iptables", "--wait", "-nvxL", "INPUT"]).Split('\n').Skip(2).Where(line => line.Length > 0)
+            Lost += Tool.Run("nsenter", [inside, "iptables", "--wait", "-nvxL", "INPUT"])
+                .Split('\n')
+                .Skip(2)
+                .Where(line => line.Length > 0)
                 .Sum(rule => long.Parse(rule.TrimStart().Split(' ')[0], CultureInfo.InvariantCulture));
             Tool.Run("nsenter", [inside, "iptables-restore", "--wait"], $"{rules}COMMIT\n");
         }

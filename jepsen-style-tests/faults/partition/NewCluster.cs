@@ -8,7 +8,8 @@ internal static class NewCluster
     public static Cluster Of(Options options)
     {
         // The history is written to this directory too.
-        if (Directory.Exists(options.Directory)) Directory.Delete(options.Directory, recursive: true);
+        if (Directory.Exists(options.Directory))
+            Directory.Delete(options.Directory, recursive: true);
         Directory.CreateDirectory(options.Directory);
         return options.Compose.Length > 0 ? OfContainers(options) : OfProcesses(options);
     }
@@ -16,8 +17,14 @@ internal static class NewCluster
     /// <summary>Creates processes, each in the network namespace that run.sh set up for it.</summary>
     private static Cluster OfProcesses(Options options)
     {
-        IEnumerable<NodeEndpoints> places = Enumerable.Range(1, options.Nodes)
-            .Select(node => new NodeEndpoints($"10.0.0.{node}", HttpPort: 8080, PeerPort: 9090, $"/run/netns/{options.Network}-{node}"));
+        IEnumerable<NodeEndpoints> places = Enumerable
+            .Range(1, options.Nodes)
+            .Select(node => new NodeEndpoints(
+                $"10.0.0.{node}",
+                HttpPort: 8080,
+                PeerPort: 9090,
+                $"/run/netns/{options.Network}-{node}"
+            ));
         return new Cluster(options.Program, options.Directory, [.. places], "\"AllowAnonymous\": true,");
     }
 

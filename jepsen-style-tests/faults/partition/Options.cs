@@ -48,11 +48,14 @@ internal sealed record Options
     public static string NameOf(FaultKind kind) => Kinds.First(pair => pair.Value == kind).Key;
 
     public static FaultKind KindOf(string name) =>
-        Kinds.TryGetValue(name, out FaultKind kind) ? kind : throw new FormatException($"--faults accepts {string.Join(", ", Kinds.Keys)}, not '{name}'.");
+        Kinds.TryGetValue(name, out FaultKind kind)
+            ? kind
+            : throw new FormatException($"--faults accepts {string.Join(", ", Kinds.Keys)}, not '{name}'.");
 
     /// <summary>Returns the command that replays these faults.</summary>
     public string CommandFor(Schedule schedule) =>
-        $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} --seed {Seed} --schedule \"{schedule}\"";
+        $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} --seed "
+        + $"{Seed} --schedule \"{schedule}\"";
 
     /// <exception cref="FormatException">The arguments are invalid.</exception>
     public static Options Parse(IReadOnlyList<string> arguments)
@@ -60,11 +63,17 @@ internal sealed record Options
         var options = new Options();
         for (int i = 0; i < arguments.Count; i += 2)
         {
-            string value = i + 1 < arguments.Count ? arguments[i + 1] : throw new FormatException($"{arguments[i]} requires a value.");
+            string value =
+                i + 1 < arguments.Count ? arguments[i + 1] : throw new FormatException($"{arguments[i]} requires a value.");
             options = arguments[i] switch
             {
                 "--seconds" => options with { Seconds = Number(arguments[i], value, 5, 86_400) },
-                "--nodes" => options with { Nodes = value is "3" or "5" ? Number(arguments[i], value, 3, 5) : throw new FormatException("--nodes must be 3 or 5.") },
+                "--nodes" => options with
+                {
+                    Nodes = value is "3" or "5"
+                        ? Number(arguments[i], value, 3, 5)
+                        : throw new FormatException("--nodes must be 3 or 5."),
+                },
                 "--faults" => options with { Faults = [.. value.Split(',').Select(KindOf).Distinct()] },
                 "--seed" => options with { Seed = Number(arguments[i], value, 0, int.MaxValue) },
                 "--schedule" => options with { Schedule = Schedule.Parse(value) },
@@ -78,11 +87,19 @@ internal sealed record Options
             };
         }
 
-        if (options.Faults.Count == 0) options = options with { Faults = [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || options.Nodes == 5)] };
+        if (options.Faults.Count == 0)
+            options = options with { Faults = [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || options.Nodes == 5)] };
         IEnumerable<FaultKind> requested = options.Faults.Concat(options.Schedule?.Faults.Select(fault => fault.Kind) ?? []);
-        if (options.Nodes < 5 && requested.Contains(FaultKind.Ring)) throw new FormatException("A ring requires --nodes 5.");
-        if (options.Schedule?.Faults.FirstOrDefault(fault => fault.Node > options.Nodes) is { } invalid) throw new FormatException($"The fault targets a node that does not exist: {invalid}");
-        return options.Report.Length > 0 ? options : options with { Report = Path.Combine(Path.GetTempPath(), $"raftqueue-partition-{options.Seed}.html") };
+        if (options.Nodes < 5 && requested.Contains(FaultKind.Ring))
+            throw new FormatException("A ring requires --nodes 5.");
+        if (options.Schedule?.Faults.FirstOrDefault(fault => fault.Node > options.Nodes) is { } invalid)
+            throw new FormatException($"The fault targets a node that does not exist: {invalid}");
+        return options.Report.Length > 0
+            ? options
+            : options with
+            {
+                Report = Path.Combine(Path.GetTempPath(), $"raftqueue-partition-{options.Seed}.html"),
+            };
     }
 
     private static int Number(string name, string value, int min, int max) =>

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using RaftQueue.Checkers;
-using RaftQueue.Partition;
 using RaftQueue.Harness;
+using RaftQueue.Partition;
 
 // Partitions, kills and pauses real nodes while clients work, then checks the history. After a failure it retries with fewer
 // faults, each time on fresh nodes. Started by run.sh, which sets up the network.
@@ -27,18 +27,26 @@ if (history is not null && options.Schedule is null)
     // test does not overload nodes. P10 is exempt if the log, which provides the terms, has been released, as happens after some
     // minutes. An explicit schedule may be too short to produce any evidence.
     bool hasLog = history.Operations.Any(call => call.Term > 0);
-    foreach ((string what, int count) in Evidence.Of(history).Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10")))
+    foreach (
+        (string what, int count) in Evidence
+            .Of(history)
+            .Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10"))
+    )
         verdict.Check($"there are no {what}", count > 0);
 }
 
 if (broken.Count > 0 && options.ShrinkTime > TimeSpan.Zero)
 {
     long start = Stopwatch.GetTimestamp();
-    Console.WriteLine($"shrinking the schedule of {schedule.Faults.Count} faults; no new run starts after {options.ShrinkTime.TotalMinutes} minutes");
+    Console.WriteLine(
+        $"shrinking the schedule of {schedule.Faults.Count} faults; "
+            + $"no new run starts after {options.ShrinkTime.TotalMinutes} minutes"
+    );
     schedule = schedule.Shortest(shorter => Stopwatch.GetElapsedTime(start) < options.ShrinkTime && FailsTheSameWay(shorter));
 }
 
-if (verdict.Failed > 0) Console.WriteLine($"to replay these faults: {options.CommandFor(schedule)}");
+if (verdict.Failed > 0)
+    Console.WriteLine($"to replay these faults: {options.CommandFor(schedule)}");
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
@@ -75,19 +83,26 @@ History Run(Schedule faults, Verdict into)
     network.Cut([]); // remove rules left by an earlier run
     cluster.Start();
     cluster.WaitUntilCaughtUp();
-    Console.WriteLine($"{options.Nodes} nodes are ready; {faults.Faults.Count} faults in about {faults.Faults.Sum(fault => fault.AfterMs) / 1000:0} seconds");
+    Console.WriteLine(
+        $"{options.Nodes} nodes are ready; {faults.Faults.Count} faults in about "
+            + $"{faults.Faults.Sum(fault => fault.AfterMs) / 1000:0} seconds"
+    );
     // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
     using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients);
     IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls).Run(faults);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
-    foreach ((string property, string? finding) in findings) into.Check(finding ?? property, finding is null);
-    if (injected.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause))) into.Check("the cuts dropped no packets", network.Lost > 0);
+    foreach ((string property, string? finding) in findings)
+        into.Check(finding ?? property, finding is null);
+    if (injected.Any(fault => fault.Fault.Kind is not (FaultKind.Kill or FaultKind.Pause)))
+        into.Check("the cuts dropped no packets", network.Lost > 0);
 
     // The report covers the last failing run, or the first run if none failed.
-    if (into != verdict && into.Failed == 0) return history;
+    if (into != verdict && into.Failed == 0)
+        return history;
     var summary = new RunSummary(history.Operations, injected, Guarantee.Of(findings), options.CommandFor(faults));
-    foreach (string line in summary.Summary()) Console.WriteLine(line);
+    foreach (string line in summary.Summary())
+        Console.WriteLine(line);
     Report.Write(options.Report, summary, options.Nodes);
     Console.WriteLine($"report: {options.Report}");
     return history;

@@ -23,7 +23,8 @@ internal static class Report
         .ok { color: light-dark(#15803d, #4ade80); } .bad { color: light-dark(#b91c1c, #f87171); } .ok, .bad { font-weight: 600; white-space: nowrap; }
         """;
 
-    private const string NoMajorityNote = "<br><small>Together with an overlapping fault, this left no majority available, so work had to wait.</small>";
+    private const string NoMajorityNote =
+        "<br><small>Together with an overlapping fault, this left no majority available, so work had to wait.</small>";
 
     public static void Write(string path, RunSummary run, int nodes) => File.WriteAllText(path, Page(run, nodes));
 
@@ -35,8 +36,18 @@ internal static class Report
             ? $"{run.Jobs:N0} jobs went through {run.Faults.Count} faults, and none was lost"
             : $"{run.Guarantees.Count - kept} of {run.Guarantees.Count} guarantees were violated";
         double[] waits = [.. run.Writes.Select(write => write.Received - write.Sent).Order().DefaultIfEmpty()];
-        double seconds = Math.Max(1, Math.Ceiling(Math.Max(run.Writes.Select(write => write.Received).DefaultIfEmpty(1).Last(), run.Faults.Select(fault => fault.End).DefaultIfEmpty(1).Max())));
-        return string.Create(CultureInfo.InvariantCulture, $"""
+        double seconds = Math.Max(
+            1,
+            Math.Ceiling(
+                Math.Max(
+                    run.Writes.Select(write => write.Received).DefaultIfEmpty(1).Last(),
+                    run.Faults.Select(fault => fault.End).DefaultIfEmpty(1).Max()
+                )
+            )
+        );
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
             <!doctype html>
             <html lang="en">
             <meta charset="utf-8">
@@ -49,42 +60,59 @@ internal static class Report
             <p>RaftQueue stores its jobs on several machines ({nodes} in this test), so no work is lost if a machine or its network link fails.
             One machine leads, and the others replicate its changes. If the leader is unreachable, the others automatically elect a new one.
             In this test, clients enqueued and processed jobs on all machines while network links were cut and machines were stopped deliberately.</p>
-            <p>Half of the responses arrived within {1000 * waits[waits.Length / 2]:0} ms, and the slowest took <b>{waits[^1]:0.0} s</b>. Of {run.Calls:N0} requests, {run.Unanswered:N0} had an unknown outcome, mostly
+            <p>Half of the responses arrived within {1000 * waits[waits.Length / 2]:0} ms, and the slowest took <b>{waits[
+                ^1
+            ]:0.0} s</b>. Of {run.Calls:N0} requests, {run.Unanswered:N0} had an unknown outcome, mostly
             because the target machine had just failed. Clients then retry on another machine, which does not duplicate the job.</p>
             <h2>Guarantees</h2>
             <table>{Promises(run)}</table>
             <h2>Jobs per second</h2>
             <p><b class="ok">Green</b>: finished. <b style="color:#2563eb">Blue</b>: accepted. Coloured bands: a fault is active. Dashed lines: a new leader took over.
-            The load is deliberately low so that every job can be tracked. At the end, clients stop enqueuing and finish the remaining jobs.<br>{Legend(run)}</p>
+            The load is deliberately low so that every job can be tracked. At the end, clients stop enqueuing and finish the remaining jobs.<br>{Legend(
+                run
+            )}</p>
             {Rates(run, seconds)}
             <h2>Response times</h2>
             <p><b style="color:#2563eb">Blue</b>: the median. <b style="color:#c2410c">Orange</b>: the slowest response in each second. Each grid line is ten times the one below it.
             A gap means a second without a response.</p>
             {ResponseTimes(run, seconds)}
             <h2>Faults and their impact</h2>
-            <table><tr><th class="number">At<th>What happened<th class="number">Healed after<th class="number">No progress for</tr>{Faults(run)}</table>
+            <table><tr><th class="number">At<th>What happened<th class="number">Healed after<th class="number">No progress for</tr>{Faults(
+                run
+            )}</table>
             <h2>Try it yourself</h2>
             <p>To replay these faults: <code>{WebUtility.HtmlEncode(run.ReplayCommand)}</code></p>
             </html>
 
-            """);
+            """
+        );
     }
 
-    private static string Promises(RunSummary run) => string.Concat(run.Guarantees.Select(promise =>
-        $"""<tr><td class="{(promise.Finding is null ? "ok\">✓ held" : "bad\">✗ broken")}<td>{promise.Text}{(promise.Finding is null ? "" : $"<br><code>{WebUtility.HtmlEncode(promise.Finding)}</code>")}</tr>"""));
+    private static string Promises(RunSummary run) =>
+        string.Concat(
+            run.Guarantees.Select(promise =>
+                $"""<tr><td class="{(promise.Finding is null ? "ok\">✓ held" : "bad\">✗ broken")}<td>{promise.Text}{(promise.Finding is null ? "" : $"<br><code>{WebUtility.HtmlEncode(promise.Finding)}</code>")}</tr>"""
+            )
+        );
 
-    private static string Legend(RunSummary run) => string.Concat(run.Faults.Select(fault => fault.Injected.Fault.Kind).Distinct().Order().Select(kind =>
-        $"""<span class="key {Options.NameOf(kind)}"></span>{Label(kind)} &ensp; """));
+    private static string Legend(RunSummary run) =>
+        string.Concat(
+            run.Faults.Select(fault => fault.Injected.Fault.Kind)
+                .Distinct()
+                .Order()
+                .Select(kind => $"""<span class="key {Options.NameOf(kind)}"></span>{Label(kind)} &ensp; """)
+        );
 
-    private static string Label(FaultKind kind) => kind switch
-    {
-        FaultKind.Cut => "cut off",
-        FaultKind.OneWay => "cut in one direction",
-        FaultKind.Bridge => "connected through one machine only",
-        FaultKind.Ring => "neighbours only",
-        FaultKind.Kill => "dead",
-        _ => "frozen",
-    };
+    private static string Label(FaultKind kind) =>
+        kind switch
+        {
+            FaultKind.Cut => "cut off",
+            FaultKind.OneWay => "cut in one direction",
+            FaultKind.Bridge => "connected through one machine only",
+            FaultKind.Ring => "neighbours only",
+            FaultKind.Kill => "dead",
+            _ => "frozen",
+        };
 
     private static string Faults(RunSummary run)
     {
@@ -93,7 +121,8 @@ internal static class Report
         {
             rows.Append(
                 CultureInfo.InvariantCulture,
-                $"""<tr><td class="number">{fault.Start:0.0} s<td>{fault.Injected}{(fault.LostMajority ? NoMajorityNote : "")}<td class="number">{fault.End - fault.Start:0.0} s<td class="number">{fault.WaitMs:N0} ms</tr>""");
+                $"""<tr><td class="number">{fault.Start:0.0} s<td>{fault.Injected}{(fault.LostMajority ? NoMajorityNote : "")}<td class="number">{fault.End - fault.Start:0.0} s<td class="number">{fault.WaitMs:N0} ms</tr>"""
+            );
         }
 
         return rows.ToString();
@@ -102,20 +131,43 @@ internal static class Report
     private static Chart Rates(RunSummary run, double seconds)
     {
         ILookup<(int, bool), RunSummary.Write> writes = run.Writes.ToLookup(write => ((int)write.Received, write.IsEnqueue));
-        IEnumerable<double?> Of(bool isEnqueue) => Enumerable.Range(0, (int)seconds).Select(second => (double?)writes[(second, isEnqueue)].Count());
+        IEnumerable<double?> Of(bool isEnqueue) =>
+            Enumerable.Range(0, (int)seconds).Select(second => (double?)writes[(second, isEnqueue)].Count());
         double highest = Math.Max(4, Of(true).Concat(Of(false)).Max() ?? 0);
         double step = Math.Pow(10, Math.Floor(Math.Log10(highest / 2)));
-        if (highest / step > 8) step *= 4;
-        IEnumerable<(double, string)> ticks = Enumerable.Range(0, 20).Select(tick => (tick * step, (tick * step).ToString("N0", CultureInfo.InvariantCulture)));
-        return new Chart("jobs per second over time", run, seconds, highest * 1.05, isLogarithmic: false, ticks).Line("accepted", Of(true)).Line("finished", Of(false));
+        if (highest / step > 8)
+            step *= 4;
+        IEnumerable<(double, string)> ticks = Enumerable
+            .Range(0, 20)
+            .Select(tick => (tick * step, (tick * step).ToString("N0", CultureInfo.InvariantCulture)));
+        return new Chart("jobs per second over time", run, seconds, highest * 1.05, isLogarithmic: false, ticks)
+            .Line("accepted", Of(true))
+            .Line("finished", Of(false));
     }
 
     private static Chart ResponseTimes(RunSummary run, double seconds)
     {
-        ILookup<int, double> times = run.Writes.ToLookup(write => (int)write.Received, write => 1000 * (write.Received - write.Sent));
-        IEnumerable<double?> At(double share) => Enumerable.Range(0, (int)seconds).Select(second =>
-            times[second].Order().ToList() is { Count: > 0 } sorted ? sorted[(int)((sorted.Count - 1) * share)] : (double?)null);
-        return new Chart("response time over time", run, seconds, 10_000, isLogarithmic: true, [(1, "1 ms"), (10, "10 ms"), (100, "0.1 s"), (1_000, "1 s"), (10_000, "10 s")])
-            .Line("middle", At(0.5)).Line("slowest", At(1));
+        ILookup<int, double> times = run.Writes.ToLookup(
+            write => (int)write.Received,
+            write => 1000 * (write.Received - write.Sent)
+        );
+        IEnumerable<double?> At(double share) =>
+            Enumerable
+                .Range(0, (int)seconds)
+                .Select(second =>
+                    times[second].Order().ToList() is { Count: > 0 } sorted
+                        ? sorted[(int)((sorted.Count - 1) * share)]
+                        : (double?)null
+                );
+        return new Chart(
+            "response time over time",
+            run,
+            seconds,
+            10_000,
+            isLogarithmic: true,
+            [(1, "1 ms"), (10, "10 ms"), (100, "0.1 s"), (1_000, "1 s"), (10_000, "10 s")]
+        )
+            .Line("middle", At(0.5))
+            .Line("slowest", At(1));
     }
 }

@@ -11,22 +11,44 @@ internal sealed class RunSummary
     /// <param name="faults">The faults in the order in which they started.</param>
     /// <param name="guarantees">The guarantees and their results.</param>
     /// <param name="replayCommand">The command that replays the faults.</param>
-    public RunSummary(IReadOnlyList<Operation> calls, IReadOnlyList<InjectedFault> faults, IReadOnlyList<Guarantee> guarantees, string replayCommand)
+    public RunSummary(
+        IReadOnlyList<Operation> calls,
+        IReadOnlyList<InjectedFault> faults,
+        IReadOnlyList<Guarantee> guarantees,
+        string replayCommand
+    )
     {
         (Guarantees, ReplayCommand) = (guarantees, replayCommand);
         _startNs = calls[0].InvokedNs;
         Jobs = calls.Count(call => call is { Kind: OperationKind.Enqueue, IsOk: true, Replayed: false } && call.Jobs[0].Created);
-        Writes = [.. calls
-            .Where(call => call.Kind is OperationKind.Enqueue or OperationKind.Ack && call.Type == "ok" && !call.Replayed)
-            .Select(call => new Write(call.Kind == OperationKind.Enqueue, Seconds(call.InvokedNs), Seconds(call.ReturnedNs)))
-            .OrderBy(write => write.Received)];
+        Writes =
+        [
+            .. calls
+                .Where(call => call.Kind is OperationKind.Enqueue or OperationKind.Ack && call.Type == "ok" && !call.Replayed)
+                .Select(call => new Write(call.Kind == OperationKind.Enqueue, Seconds(call.InvokedNs), Seconds(call.ReturnedNs)))
+                .OrderBy(write => write.Received),
+        ];
         (Calls, Unanswered) = (calls.Count, calls.Count(call => call.Type == "info"));
         // A new leader is detected by the first response in its term.
-        NewLeaders = [.. calls
-            .Where(call => call is { Term: > 0, Replayed: false } && call.ReturnedNs != long.MaxValue)
-            .GroupBy(call => call.Term).OrderBy(term => term.Key).Skip(1).Select(term => Seconds(term.Min(call => call.ReturnedNs)))];
-        Faults = [.. faults.Select(fault =>
-            new FaultImpact(fault, Seconds(fault.StartNs), Seconds(fault.EndNs), LongestWaitMs(Seconds(fault.StartNs), Seconds(fault.EndNs)), LostMajority(faults, fault)))];
+        NewLeaders =
+        [
+            .. calls
+                .Where(call => call is { Term: > 0, Replayed: false } && call.ReturnedNs != long.MaxValue)
+                .GroupBy(call => call.Term)
+                .OrderBy(term => term.Key)
+                .Skip(1)
+                .Select(term => Seconds(term.Min(call => call.ReturnedNs))),
+        ];
+        Faults =
+        [
+            .. faults.Select(fault => new FaultImpact(
+                fault,
+                Seconds(fault.StartNs),
+                Seconds(fault.EndNs),
+                LongestWaitMs(Seconds(fault.StartNs), Seconds(fault.EndNs)),
+                LostMajority(faults, fault)
+            )),
+        ];
     }
 
     public IReadOnlyList<Guarantee> Guarantees { get; }
@@ -52,8 +74,10 @@ internal sealed class RunSummary
     public IEnumerable<string> Summary()
     {
         yield return $"{Jobs:N0} jobs; {Faults.Count} faults; the leader changed {NewLeaders.Count} times";
-        yield return "time without a confirmation, by fault: " + string.Join("; ", Faults.GroupBy(fault => fault.Injected.Fault.Kind).OrderBy(kind => kind.Key).Select(Waits));
-        foreach (Guarantee guarantee in Guarantees) yield return $"{(guarantee.Finding is null ? "ok    " : "FAILED")}  {guarantee.Text}";
+        yield return "time without a confirmation, by fault: "
+            + string.Join("; ", Faults.GroupBy(fault => fault.Injected.Fault.Kind).OrderBy(kind => kind.Key).Select(Waits));
+        foreach (Guarantee guarantee in Guarantees)
+            yield return $"{(guarantee.Finding is null ? "ok    " : "FAILED")}  {guarantee.Text}";
     }
 
     private static string Waits(IGrouping<FaultKind, FaultImpact> kind)
@@ -71,7 +95,8 @@ internal sealed class RunSummary
         {
             longest = Math.Max(longest, received - last);
             last = received;
-            if (received > end) break;
+            if (received > end)
+                break;
         }
 
         return 1000 * longest;
@@ -81,8 +106,17 @@ internal sealed class RunSummary
     /// Returns whether at any time during the fault so many machines were unavailable that the rest were not a majority.
     /// </summary>
     private static bool LostMajority(IReadOnlyList<InjectedFault> faults, InjectedFault fault) =>
-        faults.Where(other => other.StartNs >= fault.StartNs && other.StartNs < fault.EndNs).Any(last =>
-            2 * faults.Where(other => other.StartNs <= last.StartNs && other.EndNs > last.StartNs).SelectMany(other => other.UnavailableNodes).Distinct().Count() >= fault.Nodes);
+        faults
+            .Where(other => other.StartNs >= fault.StartNs && other.StartNs < fault.EndNs)
+            .Any(last =>
+                2
+                    * faults
+                        .Where(other => other.StartNs <= last.StartNs && other.EndNs > last.StartNs)
+                        .SelectMany(other => other.UnavailableNodes)
+                        .Distinct()
+                        .Count()
+                >= fault.Nodes
+            );
 
     private double Seconds(long ns) => (ns - _startNs) / 1e9;
 
@@ -93,5 +127,11 @@ internal sealed class RunSummary
     /// <param name="End">When it was healed.</param>
     /// <param name="WaitMs">The longest time without a confirmed call after it started.</param>
     /// <param name="LostMajority">Whether no majority was available, so that work had to wait.</param>
-    internal readonly record struct FaultImpact(InjectedFault Injected, double Start, double End, double WaitMs, bool LostMajority);
+    internal readonly record struct FaultImpact(
+        InjectedFault Injected,
+        double Start,
+        double End,
+        double WaitMs,
+        bool LostMajority
+    );
 }

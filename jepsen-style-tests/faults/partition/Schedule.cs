@@ -16,7 +16,8 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
     public static Schedule Draw(ulong seed, int nodes, int seconds, IReadOnlyList<FaultKind> kinds)
     {
         int rounds = 1 + (seconds * 1000 / kinds.Count / 1_000);
-        Gen<FaultKind[]> order = Gen.CollectToArray(Enumerable.Range(0, rounds), _ => Gen.Shuffle<FaultKind>([.. kinds])).Select(all => all.SelectMany(round => round).ToArray());
+        Gen<FaultKind[]> order = Gen.CollectToArray(Enumerable.Range(0, rounds), _ => Gen.Shuffle<FaultKind>([.. kinds]))
+            .Select(all => all.SelectMany(round => round).ToArray());
         Gen<(Fault Fault, int NextMs)[]> faults = order.SelectMany(all => Gen.CollectToArray(all, kind => Of(kind, nodes)));
         // FsCheck requires the second number to be odd.
         (Fault Fault, int NextMs)[] generated = faults.Sample(1, new Rnd(seed, (2 * seed) + 1), 1).Single();
@@ -26,7 +27,8 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         foreach ((Fault fault, int nextMs) in generated)
         {
             atMs += afterMs;
-            if (atMs + fault.DurationMs > seconds * 1000) break;
+            if (atMs + fault.DurationMs > seconds * 1000)
+                break;
             schedule.Add(fault with { AfterMs = afterMs });
             afterMs = nextMs;
         }
@@ -49,7 +51,8 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
     public Schedule Shortest(Func<Schedule, bool> fails)
     {
         Schedule shortest = this;
-        while (shortest.Shorter().FirstOrDefault(fails) is { } shorter) shortest = shorter;
+        while (shortest.Shorter().FirstOrDefault(fails) is { } shorter)
+            shortest = shorter;
         return shortest;
     }
 
@@ -69,7 +72,16 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         from isDeaf in Gen.Elements(true, false)
         from durationMs in Tenths(500, MaxDurationMs)
         from nextMs in Gen.Frequency((3, Tenths(500, MaxCalmMs).Select(calm => durationMs + calm)), (1, Tenths(200, durationMs)))
-        select (new Fault(kind, hitsLeader || kind == FaultKind.Ring ? null : node, isDeaf && kind == FaultKind.OneWay, 0, durationMs), nextMs);
+        select (
+            new Fault(
+                kind,
+                hitsLeader || kind == FaultKind.Ring ? null : node,
+                isDeaf && kind == FaultKind.OneWay,
+                0,
+                durationMs
+            ),
+            nextMs
+        );
 
     /// <summary>Generates milliseconds in multiples of 100, which keeps schedules short to write.</summary>
     private static Gen<int> Tenths(int minMs, int maxMs) => Gen.Choose(minMs / 100, maxMs / 100).Select(tenths => 100 * tenths);

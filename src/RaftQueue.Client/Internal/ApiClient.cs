@@ -29,12 +29,20 @@ internal sealed class ApiClient : IDisposable
 
     public ApiClient(RaftQueueClientOptions options)
     {
-        if (options.Servers.Count == 0) throw new ArgumentException("At least one server is required.", nameof(options));
+        if (options.Servers.Count == 0)
+            throw new ArgumentException("At least one server is required.", nameof(options));
         _options = options;
         _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
-        _http = new HttpClient(options.Handler ?? CreateDefaultHandler(options.CertificateAuthorities), disposeHandler: options.Handler is null) { Timeout = Timeout.InfiniteTimeSpan };
-        if (options.Token is not null) _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
+        _http = new HttpClient(
+            options.Handler ?? CreateDefaultHandler(options.CertificateAuthorities),
+            disposeHandler: options.Handler is null
+        )
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
+        if (options.Token is not null)
+            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
     }
 
     /// <summary>
@@ -54,30 +62,46 @@ internal sealed class ApiClient : IDisposable
         RaftQueueException? error = null;
         bool notified = false;
         using Timer? notificationTimer = _options.OnNoResponse is { } notify
-            ? new Timer(_ => { notified = true; notify(error); }, null, request.Wait + request.ProcessingTime + SilenceNotificationDelay, Timeout.InfiniteTimeSpan)
+            ? new Timer(
+                _ =>
+                {
+                    notified = true;
+                    notify(error);
+                },
+                null,
+                request.Wait + request.ProcessingTime + SilenceNotificationDelay,
+                Timeout.InfiniteTimeSpan
+            )
             : null;
         int first = Volatile.Read(ref _preferred);
         for (int attempt = 0; ; attempt++)
         {
             int server = (first + attempt) % _servers.Length;
             ApiResponse response = await SendOnceAsync(request, server, cancellationToken).ConfigureAwait(false);
-            if (response.IsSuccess || response.Problem?.Code is not null) Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
+            if (response.IsSuccess || response.Problem?.Code is not null)
+                Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
             if (response.IsSuccess)
             {
                 Volatile.Write(ref _preferred, server);
-                if (notified) _options.OnRecovered?.Invoke();
+                if (notified)
+                    _options.OnRecovered?.Invoke();
                 return response;
             }
 
-            if (response.IsUnknown && !request.IsRead) ambiguous = response;
+            if (response.IsUnknown && !request.IsRead)
+                ambiguous = response;
             error = response.ToException(ambiguous, _servers, request.IsRead);
-            if (response.IsFinal || (request.FailFast && ambiguous is null)) throw error;
+            if (response.IsFinal || (request.FailFast && ambiguous is null))
+                throw error;
             TimeSpan pause = RetryDelay(response, attempt);
             // Never give up after trying only one unresponsive server.
             bool mayGiveUp = response.Status != 0 || attempt > 0 || _servers.Length == 1;
-            if (mayGiveUp && Environment.TickCount64 + pause.TotalMilliseconds >= deadline) throw error;
-            if (attempt == _servers.Length - 1) notificationTimer?.Change(FailureNotificationDelay, Timeout.InfiniteTimeSpan);
-            if (pause > TimeSpan.Zero) await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            if (mayGiveUp && Environment.TickCount64 + pause.TotalMilliseconds >= deadline)
+                throw error;
+            if (attempt == _servers.Length - 1)
+                notificationTimer?.Change(FailureNotificationDelay, Timeout.InfiniteTimeSpan);
+            if (pause > TimeSpan.Zero)
+                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -93,9 +117,12 @@ internal sealed class ApiClient : IDisposable
         using HttpRequestMessage message = request.ToMessage(server);
         try
         {
-            HttpResponseMessage reply = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token).ConfigureAwait(false);
+            HttpResponseMessage reply = await _http
+                .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
+                .ConfigureAwait(false);
             var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
-            if (request.IsStream && response.IsSuccess) return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
+            if (request.IsStream && response.IsSuccess)
+                return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
             using HttpResponseMessage whole = reply;
             if (request.Destination is { } stream && response.IsSuccess)
             {
@@ -109,7 +136,8 @@ internal sealed class ApiClient : IDisposable
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The caller may have cancelled because this server is unresponsive, so the next call starts with another one.
-            if (request.Wait == TimeSpan.Zero) Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
+            if (request.Wait == TimeSpan.Zero)
+                Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
             throw;
         }
         catch (Exception exception) when (exception is OperationCanceledException or HttpRequestException or IOException)
@@ -117,8 +145,13 @@ internal sealed class ApiClient : IDisposable
             bool wasConnected = exception switch
             {
                 OperationCanceledException => request.WasSent || request.Body is null,
-                HttpRequestException http => http.HttpRequestError is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
-                    or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError),
+                HttpRequestException http => http.HttpRequestError
+                    is not (
+                        HttpRequestError.ConnectionError
+                        or HttpRequestError.NameResolutionError
+                        or HttpRequestError.SecureConnectionError
+                        or HttpRequestError.ProxyTunnelError
+                    ),
                 _ => true,
             };
             return new ApiResponse(server) { Exception = exception, WasConnected = wasConnected };
@@ -127,10 +160,14 @@ internal sealed class ApiClient : IDisposable
 
     private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
     {
-        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false) : null;
+        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue
+            ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
+            : null;
         int length = whole?.Length ?? (int)content.Headers.ContentLength!;
         var body = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(length), 0, length);
-        using Stream stream = whole is null ? await content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false) : new MemoryStream(whole);
+        using Stream stream = whole is null
+            ? await content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false)
+            : new MemoryStream(whole);
         await stream.ReadExactlyAsync(body, cancellationToken).ConfigureAwait(false);
         return body;
     }
@@ -145,7 +182,8 @@ internal sealed class ApiClient : IDisposable
         {
             timeout.CancelAfter(IdleTimeout);
             int count = await body.ReadAsync(buffer, timeout.Token).ConfigureAwait(false);
-            if (count == 0) return;
+            if (count == 0)
+                return;
             await into.WriteAsync(buffer.AsMemory(0, count), CancellationToken.None).ConfigureAwait(false);
         }
     }
@@ -170,28 +208,36 @@ internal sealed class ApiClient : IDisposable
     {
         int round = attempt / _servers.Length;
         bool lastOfRound = attempt % _servers.Length == _servers.Length - 1;
-        if (response.Status == 0 && !response.IsUnknown && !lastOfRound) return TimeSpan.Zero;
-        double maxDelayMs = Math.Min(_options.RetryMax.TotalMilliseconds, _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16)));
+        if (response.Status == 0 && !response.IsUnknown && !lastOfRound)
+            return TimeSpan.Zero;
+        double maxDelayMs = Math.Min(
+            _options.RetryMax.TotalMilliseconds,
+            _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16))
+        );
         TimeSpan pause = TimeSpan.FromMilliseconds(maxDelayMs * (0.5 + Random.Shared.NextDouble() / 2));
-        return response.Problem?.Code == "overloaded" && response.RetryAfter is { } requested && requested > pause ? requested : pause;
+        return response.Problem?.Code == "overloaded" && response.RetryAfter is { } requested && requested > pause
+            ? requested
+            : pause;
     }
 
     /// <summary>
     /// Creates the default handler. It does not follow redirects, so that requests are only sent to the configured servers.
     /// </summary>
-    public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) => new()
-    {
-        ConnectTimeout = TimeSpan.FromSeconds(2),
-        PooledConnectionLifetime = TimeSpan.FromMinutes(2),
-        AllowAutoRedirect = false,
-        UseCookies = false,
-        UseProxy = false,
-        SslOptions = { CertificateChainPolicy = Trust.Only(authorities) },
-    };
+    public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) =>
+        new()
+        {
+            ConnectTimeout = TimeSpan.FromSeconds(2),
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = false,
+            SslOptions = { CertificateChainPolicy = Trust.Only(authorities) },
+        };
 
     private static Uri ToBaseUri(Uri server)
     {
-        if (!server.IsAbsoluteUri || server.Scheme is not ("http" or "https")) throw new ArgumentException($"{server} is not an HTTP or HTTPS address.");
+        if (!server.IsAbsoluteUri || server.Scheme is not ("http" or "https"))
+            throw new ArgumentException($"{server} is not an HTTP or HTTPS address.");
         return server.AbsoluteUri.EndsWith('/') ? server : new Uri(server.AbsoluteUri + "/");
     }
 }

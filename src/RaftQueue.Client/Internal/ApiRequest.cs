@@ -50,17 +50,28 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     public HttpRequestMessage ToMessage(Uri server)
     {
         var message = new HttpRequestMessage(Method, new Uri(server, Path));
-        if (IdempotencyKey is not null) message.Headers.Add("Idempotency-Key", IdempotencyKey);
-        if (IfVersion is { } version) message.Headers.IfMatch.Add(new EntityTagHeaderValue(string.Create(CultureInfo.InvariantCulture, $"\"{version}\"")));
-        if (LastEventId is not null) message.Headers.Add("Last-Event-ID", LastEventId);
-        if (Body is not null) message.Content = new JsonContent(this, Body) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
+        if (IdempotencyKey is not null)
+            message.Headers.Add("Idempotency-Key", IdempotencyKey);
+        if (IfVersion is { } version)
+            message.Headers.IfMatch.Add(new EntityTagHeaderValue(string.Create(CultureInfo.InvariantCulture, $"\"{version}\"")));
+        if (LastEventId is not null)
+            message.Headers.Add("Last-Event-ID", LastEventId);
+        if (Body is not null)
+            message.Content = new JsonContent(this, Body)
+            {
+                Headers = { ContentType = new MediaTypeHeaderValue("application/json") },
+            };
         return message;
     }
 
     private sealed class JsonContent(ApiRequest request, byte[] body) : ByteArrayContent(body)
     {
         /// <summary>Called only after a connection has been established.</summary>
-        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        protected override Task SerializeToStreamAsync(
+            Stream stream,
+            TransportContext? context,
+            CancellationToken cancellationToken
+        )
         {
             request.WasSent = true;
             return base.SerializeToStreamAsync(stream, context, cancellationToken);

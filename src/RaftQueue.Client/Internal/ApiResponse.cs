@@ -65,7 +65,8 @@ internal sealed record ApiResponse(Uri Server)
 
     /// <inheritdoc cref="Consume{T}(Func{ReadOnlySpan{byte}, T})"/>
     public T Consume<T>(JsonTypeInfo<T> type)
-        where T : class => Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The response is null."));
+        where T : class =>
+        Consume(body => JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The response is null."));
 
     /// <summary>Creates the exception for a failed request.</summary>
     /// <param name="ambiguous">
@@ -75,8 +76,16 @@ internal sealed record ApiResponse(Uri Server)
     /// <param name="isRead">Whether the request has no side effects.</param>
     public RaftQueueException ToException(ApiResponse? ambiguous, IReadOnlyList<Uri> servers, bool isRead)
     {
-        string code = Problem?.Code ?? (ambiguous is not null ? "outcome_unknown" : Status == 0 ? "unreachable" : "not_understood");
-        string text = ambiguous is not null ? DescribeUnknownOutcome(ambiguous, servers) : Status == 0 && !isRead ? $"{Describe(servers)}; nothing was applied" : Describe(servers);
+        string code = Problem?.Code
+            ?? (
+                ambiguous is not null ? "outcome_unknown"
+                : Status == 0 ? "unreachable"
+                : "not_understood"
+            );
+        string text =
+            ambiguous is not null ? DescribeUnknownOutcome(ambiguous, servers)
+            : Status == 0 && !isRead ? $"{Describe(servers)}; nothing was applied"
+            : Describe(servers);
         return new RaftQueueException(code, text, Exception)
         {
             Status = Status,
@@ -87,16 +96,19 @@ internal sealed record ApiResponse(Uri Server)
         };
     }
 
-    private string Failure => Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;
+    private string Failure =>
+        Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;
 
     private string Describe(IReadOnlyList<Uri> servers)
     {
-        if (Status == 0) return $"no response from {string.Join(", ", servers)}: {Failure}";
+        if (Status == 0)
+            return $"no response from {string.Join(", ", servers)}: {Failure}";
         string text = Problem?.Detail ?? Problem?.Title ?? $"The server responded with status {Status} and no error code.";
 
         // The server's detail already starts with the first error.
         IEnumerable<string> errors = (Problem?.Errors ?? []).Select(error => $"{error.Pointer}: {error.Detail}");
-        return $"{Server}: {string.Join(' ', errors.Where(error => !text.Contains(error, StringComparison.Ordinal)).Prepend(text))}";
+        return $"{Server}: "
+            + $"{string.Join(' ', errors.Where(error => !text.Contains(error, StringComparison.Ordinal)).Prepend(text))}";
     }
 
     /// <summary>
@@ -104,9 +116,14 @@ internal sealed record ApiResponse(Uri Server)
     /// </summary>
     private string DescribeUnknownOutcome(ApiResponse ambiguous, IReadOnlyList<Uri> servers)
     {
-        string text = ambiguous.Status == 0 ? $"the request was sent to {ambiguous.Server} but failed: {ambiguous.Failure}" : ambiguous.Describe(servers);
-        string later = Status == 0 ? $"no server has responded ({string.Join(", ", servers)})" : $"{Server} has returned {Problem?.Code}";
-        if (!ReferenceEquals(this, ambiguous)) text += $"; since then {later}";
+        string text =
+            ambiguous.Status == 0
+                ? $"the request was sent to {ambiguous.Server} but failed: {ambiguous.Failure}"
+                : ambiguous.Describe(servers);
+        string later =
+            Status == 0 ? $"no server has responded ({string.Join(", ", servers)})" : $"{Server} has returned {Problem?.Code}";
+        if (!ReferenceEquals(this, ambiguous))
+            text += $"; since then {later}";
         return $"{text}; it may have been applied";
     }
 }

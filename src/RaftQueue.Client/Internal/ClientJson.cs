@@ -9,8 +9,7 @@ namespace RaftQueue.Client;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     MaxDepth = ClientJson.MaxDepth,
-    Converters =
-    [
+    Converters = [
         typeof(MillisecondsConverter),
         typeof(SnakeCaseEnumConverter<JobState>),
         typeof(SnakeCaseEnumConverter<LeaseStatus>),
@@ -24,7 +23,8 @@ namespace RaftQueue.Client;
         typeof(SnakeCaseEnumConverter<MissedRuns>),
         typeof(SnakeCaseEnumConverter<ScheduleOverlap>),
         typeof(SnakeCaseEnumConverter<LimitScope>),
-    ])]
+    ]
+)]
 [JsonSerializable(typeof(EnqueueBatchRequest))]
 [JsonSerializable(typeof(EnqueueBatchReply))]
 [JsonSerializable(typeof(LeaseRequest))]
@@ -51,8 +51,10 @@ internal sealed partial class ClientJson : JsonSerializerContext
     private static ClientJson? _relaxed;
 
     /// <summary>A context that only escapes the characters that JSON requires, instead of all non-ASCII characters.</summary>
-    public static ClientJson Relaxed => _relaxed ??=
-        new ClientJson(new JsonSerializerOptions(Default.Options!) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    public static ClientJson Relaxed =>
+        _relaxed ??= new ClientJson(
+            new JsonSerializerOptions(Default.Options!) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }
+        );
 }
 
 internal sealed record EnqueueBatchRequest(IReadOnlyList<NewJob> Jobs);
@@ -82,8 +84,13 @@ internal sealed record LeaseItems
 
 /// <summary>One page of a list. <c>Next</c> is the cursor of the next page, or null on the last page.</summary>
 internal sealed record Page(
-    IReadOnlyList<Job>? Jobs = null, IReadOnlyList<QueueInfo>? Queues = null, IReadOnlyList<ScheduleInfo>? Schedules = null,
-    IReadOnlyList<LimitInfo>? Limits = null, IReadOnlyList<JobDependency>? Dependencies = null, string? Next = null);
+    IReadOnlyList<Job>? Jobs = null,
+    IReadOnlyList<QueueInfo>? Queues = null,
+    IReadOnlyList<ScheduleInfo>? Schedules = null,
+    IReadOnlyList<LimitInfo>? Limits = null,
+    IReadOnlyList<JobDependency>? Dependencies = null,
+    string? Next = null
+);
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
 

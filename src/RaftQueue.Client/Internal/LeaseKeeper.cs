@@ -6,7 +6,13 @@ namespace RaftQueue.Client;
 /// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
 /// duration after the expiry, or if cancellation of the job is requested.
 /// </summary>
-internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan duration, CancellationTokenSource cancelHandler, WorkerOptions options) : IDisposable
+internal sealed class LeaseKeeper(
+    RaftQueueClient client,
+    JobRun run,
+    TimeSpan duration,
+    CancellationTokenSource cancelHandler,
+    WorkerOptions options
+) : IDisposable
 {
     /// <summary>The delay between attempts after the lease has expired.</summary>
     private const double ExpiredRetryDelayMs = 500;
@@ -29,7 +35,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
     /// Whether the lease has expired and no node has responded for a full lease duration since, so the job may be running
     /// elsewhere.
     /// </summary>
-    public bool IsAbandoned => Environment.TickCount64 >= Math.Max(_expiresAt, client.LastResponseAt) + duration.TotalMilliseconds;
+    public bool IsAbandoned =>
+        Environment.TickCount64 >= Math.Max(_expiresAt, client.LastResponseAt) + duration.TotalMilliseconds;
 
     private double IntervalMs => (options.ExtendInterval ?? duration / 3).TotalMilliseconds;
 
@@ -40,7 +47,13 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
     public void Start()
     {
         ScheduleExtension();
-        lock (_lock) _startTimer = TimeProvider.System.CreateTimer(static self => ((LeaseKeeper)self!).StartKeepAlive(), this, TimeUntilNextCheck, Timeout.InfiniteTimeSpan);
+        lock (_lock)
+            _startTimer = TimeProvider.System.CreateTimer(
+                static self => ((LeaseKeeper)self!).StartKeepAlive(),
+                this,
+                TimeUntilNextCheck,
+                Timeout.InfiniteTimeSpan
+            );
     }
 
     /// <summary>Called when the handler has finished. Completes when no extension is in flight.</summary>
@@ -52,7 +65,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
             _startTimer = null;
         }
 
-        if (_handled is null) return;
+        if (_handled is null)
+            return;
         await _handled.CancelAsync().ConfigureAwait(false);
         await _keepAlive.ConfigureAwait(false);
     }
@@ -63,7 +77,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
     {
         lock (_lock)
         {
-            if (_startTimer is null) return;
+            if (_startTimer is null)
+                return;
             _handled = new CancellationTokenSource();
             _keepAlive = Task.Run(() => KeepAliveAsync(_handled.Token));
         }
@@ -76,14 +91,16 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
             if (Environment.TickCount64 >= _extendAt || run.Progress != _reportedProgress)
             {
                 bool isKept = await ExtendAsync(handled).ConfigureAwait(false);
-                if (!isKept && !await MayFinishWithoutLeaseAsync(handled).ConfigureAwait(false)) break;
+                if (!isKept && !await MayFinishWithoutLeaseAsync(handled).ConfigureAwait(false))
+                    break;
                 ScheduleExtension();
             }
 
             await Task.Delay(TimeUntilNextCheck, handled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        if (handled.IsCancellationRequested) return;
+        if (handled.IsCancellationRequested)
+            return;
         run.LoseLease();
         await cancelHandler.CancelAsync().ConfigureAwait(false);
     }
@@ -94,7 +111,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
     /// </summary>
     private async Task<bool> MayFinishWithoutLeaseAsync(CancellationToken handled)
     {
-        if (run.Job.Attempt < run.Job.MaxAttempts) return false;
+        if (run.Job.Attempt < run.Job.MaxAttempts)
+            return false;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(handled);
         timeout.CancelAfter(TimeSpan.FromMilliseconds(MinCallTimeoutMs));
         try
@@ -123,7 +141,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
     private void ScheduleExtension()
     {
         long now = Environment.TickCount64;
-        _extendAt = now + (long)Math.Clamp(_expiresAt > now ? (_expiresAt - now) / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, IntervalMs));
+        _extendAt =
+            now + (long)Math.Clamp(_expiresAt > now ? (_expiresAt - now) / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, IntervalMs));
     }
 
     /// <summary>
@@ -138,17 +157,27 @@ internal sealed class LeaseKeeper(RaftQueueClient client, JobRun run, TimeSpan d
         _reportedProgress = run.Progress; // If the call fails, the progress is sent with the next extension.
         try
         {
-            LeaseResult result = await client.ExtendAsync(new Extend(run.Token, duration, _reportedProgress), timeout.Token).ConfigureAwait(false);
-            if (result.Status == LeaseStatus.Ok) _expiresAt = sent + (long)(result.Remaining ?? duration).TotalMilliseconds;
-            if (result.Status == LeaseStatus.LeaseLost) return false;
+            LeaseResult result = await client
+                .ExtendAsync(new Extend(run.Token, duration, _reportedProgress), timeout.Token)
+                .ConfigureAwait(false);
+            if (result.Status == LeaseStatus.Ok)
+                _expiresAt = sent + (long)(result.Remaining ?? duration).TotalMilliseconds;
+            if (result.Status == LeaseStatus.LeaseLost)
+                return false;
             if (result.Status == LeaseStatus.Invalid)
             {
                 // Drop the progress, so that the job does not lose its lease because the server rejects that value.
-                options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", $"The lease of job {run.Job.Id} was not extended: {result.Detail}"));
+                options.OnError?.Invoke(
+                    new RaftQueueException(
+                        result.Code ?? "invalid_request",
+                        $"The lease of job {run.Job.Id} was not extended: {result.Detail}"
+                    )
+                );
                 run.Progress = null;
             }
 
-            if (!result.CancelRequested || run.IsCancelRequested) return true;
+            if (!result.CancelRequested || run.IsCancelRequested)
+                return true;
             run.RequestCancel();
             await cancelHandler.CancelAsync().ConfigureAwait(false);
             return true;

@@ -9,7 +9,12 @@ namespace RaftQueue.Client;
 /// <param name="body">Builds the request body from the items.</param>
 /// <param name="length">Returns the length of an item's variable content, in characters.</param>
 internal sealed class LeaseVerb<TItem>(
-    ApiClient api, RaftQueueClientOptions options, string name, Func<IEnumerable<TItem>, LeaseItems> body, Func<TItem, int> length)
+    ApiClient api,
+    RaftQueueClientOptions options,
+    string name,
+    Func<IEnumerable<TItem>, LeaseItems> body,
+    Func<TItem, int> length
+)
 {
     private const int MaxItems = 1000;
     private const int MaxBytes = 4 << 20;
@@ -17,11 +22,16 @@ internal sealed class LeaseVerb<TItem>(
     /// <summary>Concurrent first callers may each create a batcher, which is harmless.</summary>
     private RequestBatcher<TItem, LeaseResult> Batcher =>
         field ??= new(
-            MaxItems, MaxBytes, options.MaxBatchWait, item => 100 + length(item),
-            (items, _) => SendAsync(items, CancellationToken.None));
+            MaxItems,
+            MaxBytes,
+            options.MaxBatchWait,
+            item => 100 + length(item),
+            (items, _) => SendAsync(items, CancellationToken.None)
+        );
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
-    public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) => Batcher.SendAsync(item, cancellationToken);
+    public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) =>
+        Batcher.SendAsync(item, cancellationToken);
 
     /// <summary>
     /// Sends items and retries those whose result is <c>not_applied</c> or <c>unknown</c>. Retrying is safe because each
@@ -32,15 +42,27 @@ internal sealed class LeaseVerb<TItem>(
         var results = new LeaseResult[items.Count];
         List<int> pending = [.. Enumerable.Range(0, items.Count)];
         long deadline = Environment.TickCount64 + (long)options.WorkerRetryFor.TotalMilliseconds;
-        for (TimeSpan delay = options.RetryBase; pending.Count > 0; delay = delay * 2 < options.RetryMax ? delay * 2 : options.RetryMax)
+        for (
+            TimeSpan delay = options.RetryBase;
+            pending.Count > 0;
+            delay = delay * 2 < options.RetryMax ? delay * 2 : options.RetryMax
+        )
         {
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(body(pending.Select(i => items[i])), ClientJson.Relaxed.LeaseItems);
             var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name) { Body = json, IsWorkerRequest = true };
-            IReadOnlyList<LeaseResult> received = (await api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(ReplyReader.Results);
-            if (received.Count != pending.Count) throw new RaftQueueException("bad_reply", $"Expected {pending.Count} results, but received {received.Count}.") { IsOutcomeUnknown = true };
-            for (int i = 0; i < pending.Count; i++) results[pending[i]] = received[i];
+            IReadOnlyList<LeaseResult> received = (await api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(
+                ReplyReader.Results
+            );
+            if (received.Count != pending.Count)
+                throw new RaftQueueException("bad_reply", $"Expected {pending.Count} results, but received {received.Count}.")
+                {
+                    IsOutcomeUnknown = true,
+                };
+            for (int i = 0; i < pending.Count; i++)
+                results[pending[i]] = received[i];
             pending.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));
-            if (pending.Count == 0 || Environment.TickCount64 + delay.TotalMilliseconds >= deadline) break;
+            if (pending.Count == 0 || Environment.TickCount64 + delay.TotalMilliseconds >= deadline)
+                break;
             await Task.Delay(delay * (0.5 + Random.Shared.NextDouble() / 2), cancellationToken).ConfigureAwait(false);
         }
 

@@ -8,7 +8,8 @@ namespace RaftQueue.Client;
 /// </summary>
 internal sealed class MillisecondsConverter : JsonConverter<TimeSpan>
 {
-    public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => FromMilliseconds(reader.GetInt64());
+    public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        FromMilliseconds(reader.GetInt64());
 
     public override void Write(Utf8JsonWriter writer, TimeSpan value, JsonSerializerOptions options) =>
         writer.WriteNumberValue(ToMilliseconds(value));

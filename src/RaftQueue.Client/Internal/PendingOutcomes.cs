@@ -20,7 +20,8 @@ internal sealed class PendingOutcomes
     {
         lock (_lock)
         {
-            if (_jobs is null) return Task.FromResult<LeaseResult?>(null);
+            if (_jobs is null)
+                return Task.FromResult<LeaseResult?>(null);
             var job = new PendingOutcome(token, item);
             _jobs.Add(job);
             _any.TrySetResult();
@@ -31,7 +32,8 @@ internal sealed class PendingOutcomes
     /// <summary>Starts accepting jobs.</summary>
     public void Open()
     {
-        lock (_lock) _jobs ??= [];
+        lock (_lock)
+            _jobs ??= [];
     }
 
     /// <summary>Waits until a job is added or one of the given tasks completes.</summary>
@@ -41,7 +43,8 @@ internal sealed class PendingOutcomes
         lock (_lock)
         {
             _jobs ??= [];
-            if (_jobs.Count > 0) return;
+            if (_jobs.Count > 0)
+                return;
             _any = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             any = _any.Task;
         }

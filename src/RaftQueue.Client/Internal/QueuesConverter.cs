@@ -21,7 +21,10 @@ internal sealed class QueuesConverter : JsonConverter<IReadOnlyList<string>>
         foreach (string queue in value)
         {
             string name = NameOf(queue);
-            if (name.Length == queue.Length || !int.TryParse(queue.AsSpan(name.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int weight))
+            if (
+                name.Length == queue.Length
+                || !int.TryParse(queue.AsSpan(name.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int weight)
+            )
             {
                 writer.WriteStringValue(queue);
                 continue;

@@ -23,7 +23,9 @@ internal ref struct ReplyReader
     private Utf8JsonReader _json;
 
     // These are usually equal for all jobs in a response, so the jobs share one string.
-    private string? _queue, _type, _worker;
+    private string? _queue,
+        _type,
+        _worker;
 
     private ReplyReader(ReadOnlySpan<byte> body)
     {
@@ -40,18 +42,23 @@ internal ref struct ReplyReader
 
     /// <summary>Reads the response to a batch enqueue.</summary>
     public static IReadOnlyList<EnqueuedJob> Enqueued(ReadOnlySpan<byte> body) =>
-        new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs ?? throw MissingMember("jobs");
+        new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs
+        ?? throw MissingMember("jobs");
 
     /// <summary>Reads the response to a lease request.</summary>
     public static LeaseReply Leased(ReadOnlySpan<byte> body)
     {
-        (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job);
+        (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(
+            static (ref reader) => reader.Job(),
+            static () => ClientJson.Default.Job
+        );
         return new LeaseReply(jobs ?? throw MissingMember("jobs"), results);
     }
 
     /// <summary>Reads the response to acks, nacks, extends, releases or reschedules.</summary>
     public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body) =>
-        new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results ?? throw MissingMember("results");
+        new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results
+        ?? throw MissingMember("results");
 
     private static JsonException MissingMember(string member) => new($"The '{member}' property is missing.");
 
@@ -61,9 +68,12 @@ internal ref struct ReplyReader
         Expect(JsonTokenType.StartObject);
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "jobs") jobs = Items(job, fallback);
-            else if (name is "results") results = Items(static (ref reader) => reader.LeaseResult(), static () => ClientJson.Default.LeaseResult);
-            else _json.Skip();
+            if (name is "jobs")
+                jobs = Items(job, fallback);
+            else if (name is "results")
+                results = Items(static (ref reader) => reader.LeaseResult(), static () => ClientJson.Default.LeaseResult);
+            else
+                _json.Skip();
         }
 
         return (jobs, results);
@@ -99,9 +109,12 @@ internal ref struct ReplyReader
         JobState state = default;
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "id") id = _json.GetString();
-            else if (name is "state") state = State();
-            else return null;
+            if (name is "id")
+                id = _json.GetString();
+            else if (name is "state")
+                state = State();
+            else
+                return null;
         }
 
         return id is null ? null : new EnqueuedJob { Id = id, State = state };
@@ -113,9 +126,12 @@ internal ref struct ReplyReader
         bool isOk = false;
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "token") token = _json.GetString();
-            else if (name is "status") isOk = _json.ValueTextEquals("ok"u8);
-            else return null;
+            if (name is "token")
+                token = _json.GetString();
+            else if (name is "status")
+                isOk = _json.ValueTextEquals("ok"u8);
+            else
+                return null;
         }
 
         return token is not null && isOk ? new LeaseResult { Token = token, Status = LeaseStatus.Ok } : null;
@@ -123,13 +139,24 @@ internal ref struct ReplyReader
 
     private Job? Job()
     {
-        string? id = null, queue = null, type = null, source = null, group = null, uniqueKey = null, error = null;
+        string? id = null,
+            queue = null,
+            type = null,
+            source = null,
+            group = null,
+            uniqueKey = null,
+            error = null;
         JobState state = default;
-        int priority = 0, attempt = 0, maxAttempts = 0;
-        long runs = 0, version = 0;
+        int priority = 0,
+            attempt = 0,
+            maxAttempts = 0;
+        long runs = 0,
+            version = 0;
         DateTimeOffset createdAt = default;
-        DateTimeOffset? runAt = null, startedAt = null;
-        IReadOnlyList<string> tags = [], limits = [];
+        DateTimeOffset? runAt = null,
+            startedAt = null;
+        IReadOnlyList<string> tags = [],
+            limits = [];
         IReadOnlyDictionary<string, string> headers = ImmutableDictionary<string, string>.Empty;
         JsonText? payload = null;
         IReadOnlyList<Attempt> attempts = [];
@@ -138,33 +165,79 @@ internal ref struct ReplyReader
         {
             switch (name)
             {
-                case "id": id = _json.GetString(); break;
-                case "queue": queue = Shared(ref _queue); break;
-                case "type": type = Shared(ref _type); break;
-                case "source": source = _json.GetString(); break;
-                case "group": group = _json.GetString(); break;
-                case "uniqueKey": uniqueKey = _json.GetString(); break;
-                case "error": error = _json.GetString(); break;
-                case "state": state = State(); break;
-                case "priority": priority = _json.GetInt32(); break;
-                case "attempt": attempt = _json.GetInt32(); break;
-                case "maxAttempts": maxAttempts = _json.GetInt32(); break;
-                case "runs": runs = _json.GetInt64(); break;
-                case "version": version = _json.GetInt64(); break;
-                case "createdAt": createdAt = _json.GetDateTimeOffset(); break;
-                case "runAt": runAt = _json.GetDateTimeOffset(); break;
-                case "startedAt": startedAt = _json.GetDateTimeOffset(); break;
-                case "tags": tags = Strings(); break;
-                case "limits": limits = Strings(); break;
-                case "headers": headers = StringMap(); break;
-                case "payload": payload = Json(); break;
-                case "attempts": attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt); break;
-                case "lease" when Lease() is { } read: lease = read; break;
-                default: return null;
+                case "id":
+                    id = _json.GetString();
+                    break;
+                case "queue":
+                    queue = Shared(ref _queue);
+                    break;
+                case "type":
+                    type = Shared(ref _type);
+                    break;
+                case "source":
+                    source = _json.GetString();
+                    break;
+                case "group":
+                    group = _json.GetString();
+                    break;
+                case "uniqueKey":
+                    uniqueKey = _json.GetString();
+                    break;
+                case "error":
+                    error = _json.GetString();
+                    break;
+                case "state":
+                    state = State();
+                    break;
+                case "priority":
+                    priority = _json.GetInt32();
+                    break;
+                case "attempt":
+                    attempt = _json.GetInt32();
+                    break;
+                case "maxAttempts":
+                    maxAttempts = _json.GetInt32();
+                    break;
+                case "runs":
+                    runs = _json.GetInt64();
+                    break;
+                case "version":
+                    version = _json.GetInt64();
+                    break;
+                case "createdAt":
+                    createdAt = _json.GetDateTimeOffset();
+                    break;
+                case "runAt":
+                    runAt = _json.GetDateTimeOffset();
+                    break;
+                case "startedAt":
+                    startedAt = _json.GetDateTimeOffset();
+                    break;
+                case "tags":
+                    tags = Strings();
+                    break;
+                case "limits":
+                    limits = Strings();
+                    break;
+                case "headers":
+                    headers = StringMap();
+                    break;
+                case "payload":
+                    payload = Json();
+                    break;
+                case "attempts":
+                    attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt);
+                    break;
+                case "lease" when Lease() is { } read:
+                    lease = read;
+                    break;
+                default:
+                    return null;
             }
         }
 
-        if (id is null || queue is null) return null;
+        if (id is null || queue is null)
+            return null;
         return new Job
         {
             Id = id,
@@ -198,14 +271,25 @@ internal ref struct ReplyReader
         (int number, string? worker, DateTimeOffset startedAt, string? outcome) = (0, null, default, null);
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "attempt") number = _json.GetInt32();
-            else if (name is "worker") worker = Shared(ref _worker);
-            else if (name is "startedAt") startedAt = _json.GetDateTimeOffset();
-            else if (name is "outcome") outcome = _json.ValueTextEquals("running"u8) ? "running" : _json.GetString();
-            else return null;
+            if (name is "attempt")
+                number = _json.GetInt32();
+            else if (name is "worker")
+                worker = Shared(ref _worker);
+            else if (name is "startedAt")
+                startedAt = _json.GetDateTimeOffset();
+            else if (name is "outcome")
+                outcome = _json.ValueTextEquals("running"u8) ? "running" : _json.GetString();
+            else
+                return null;
         }
 
-        return new Attempt { Number = number, Worker = worker, StartedAt = startedAt, Outcome = outcome };
+        return new Attempt
+        {
+            Number = number,
+            Worker = worker,
+            StartedAt = startedAt,
+            Outcome = outcome,
+        };
     }
 
     private LeaseInfo? Lease()
@@ -214,14 +298,25 @@ internal ref struct ReplyReader
         (string? token, long fence, DateTimeOffset expiresAt, TimeSpan? remaining) = (null, 0, default, null);
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            if (name is "token") token = _json.GetString();
-            else if (name is "fence") fence = _json.GetInt64();
-            else if (name is "expiresAt") expiresAt = _json.GetDateTimeOffset();
-            else if (name is "remainingMs") remaining = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
-            else return null;
+            if (name is "token")
+                token = _json.GetString();
+            else if (name is "fence")
+                fence = _json.GetInt64();
+            else if (name is "expiresAt")
+                expiresAt = _json.GetDateTimeOffset();
+            else if (name is "remainingMs")
+                remaining = MillisecondsConverter.FromMilliseconds(_json.GetInt64());
+            else
+                return null;
         }
 
-        return new LeaseInfo { Token = token, Fence = fence, ExpiresAt = expiresAt, Remaining = remaining };
+        return new LeaseInfo
+        {
+            Token = token,
+            Fence = fence,
+            ExpiresAt = expiresAt,
+            Remaining = remaining,
+        };
     }
 
     private readonly JobState State() =>
@@ -229,13 +324,15 @@ internal ref struct ReplyReader
         : _json.ValueTextEquals("ready"u8) ? JobState.Ready
         : SnakeCaseEnumConverter<JobState>.Parse(_json.GetString());
 
-    private readonly string? Shared(ref string? last) => last is not null && _json.ValueTextEquals(last) ? last : last = _json.GetString();
+    private readonly string? Shared(ref string? last) =>
+        last is not null && _json.ValueTextEquals(last) ? last : last = _json.GetString();
 
     private IReadOnlyList<string> Strings()
     {
         List<string>? strings = null;
         Expect(JsonTokenType.StartArray);
-        while (NextItem()) (strings ??= []).Add(_json.GetString()!);
+        while (NextItem())
+            (strings ??= []).Add(_json.GetString()!);
         return strings is null ? Array.Empty<string>() : strings;
     }
 
@@ -255,7 +352,8 @@ internal ref struct ReplyReader
 
     private JsonText? Json()
     {
-        if (_json.TokenType == JsonTokenType.Null) return null;
+        if (_json.TokenType == JsonTokenType.Null)
+            return null;
         int start = (int)_json.TokenStartIndex;
         _json.Skip();
         return new JsonText(Encoding.UTF8.GetString(_body[start..(int)_json.BytesConsumed]));
@@ -268,11 +366,13 @@ internal ref struct ReplyReader
     private bool NextMember(out ReadOnlySpan<char> name)
     {
         name = default;
-        if (!_json.Read() || _json.TokenType != JsonTokenType.PropertyName) return false;
+        if (!_json.Read() || _json.TokenType != JsonTokenType.PropertyName)
+            return false;
         ReadOnlySpan<byte> utf8 = _json.ValueSpan;
         if (utf8.Length <= MaxNameLength)
         {
-            for (int i = 0; i < utf8.Length; i++) _name[i] = (char)utf8[i];
+            for (int i = 0; i < utf8.Length; i++)
+                _name[i] = (char)utf8[i];
             name = _name[..utf8.Length];
         }
 
@@ -283,6 +383,7 @@ internal ref struct ReplyReader
 
     private readonly void Expect(JsonTokenType token)
     {
-        if (_json.TokenType != token) throw new JsonException($"Expected {token} at byte {_json.TokenStartIndex}, but found {_json.TokenType}.");
+        if (_json.TokenType != token)
+            throw new JsonException($"Expected {token} at byte {_json.TokenStartIndex}, but found {_json.TokenType}.");
     }
 }

@@ -12,8 +12,12 @@ namespace RaftQueue.Client;
 /// Sends items and returns their results in order. The flag is true if the items were split from a rejected batch.
 /// </param>
 internal sealed class RequestBatcher<TItem, TResult>(
-    int maxItems, int maxBytes, TimeSpan maxWait, Func<TItem, int> length,
-    Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send)
+    int maxItems,
+    int maxBytes,
+    TimeSpan maxWait,
+    Func<TItem, int> length,
+    Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send
+)
 {
     private readonly Lock _lock = new();
     private readonly Queue<Caller> _callers = new();
@@ -22,23 +26,30 @@ internal sealed class RequestBatcher<TItem, TResult>(
     /// <summary>Sends an item. Cancellation ends the wait, and drops the item if it has not been sent yet.</summary>
     public Task<TResult> SendAsync(TItem item, CancellationToken cancellationToken)
     {
-        if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<TResult>(cancellationToken);
+        if (cancellationToken.IsCancellationRequested)
+            return Task.FromCanceled<TResult>(cancellationToken);
         var caller = new Caller(item);
         bool isIdle;
         lock (_lock)
         {
             isIdle = !_isSending;
-            if (isIdle) _isSending = true;
-            else _callers.Enqueue(caller);
+            if (isIdle)
+                _isSending = true;
+            else
+                _callers.Enqueue(caller);
         }
 
-        if (isIdle) _ = SendFirstAsync(caller);
+        if (isIdle)
+            _ = SendFirstAsync(caller);
         return cancellationToken.CanBeCanceled ? WaitAsync(caller, cancellationToken) : caller.Task;
     }
 
     private static async Task<TResult> WaitAsync(Caller caller, CancellationToken cancellationToken)
     {
-        using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(static (state, token) => ((Caller)state!).TrySetCanceled(token), caller);
+        using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
+            static (state, token) => ((Caller)state!).TrySetCanceled(token),
+            caller
+        );
         return await caller.Task.ConfigureAwait(false);
     }
 
@@ -47,7 +58,8 @@ internal sealed class RequestBatcher<TItem, TResult>(
         await SendAndWaitAsync([caller]).ConfigureAwait(false);
 
         // The loop continues on behalf of other callers, so it must not inherit this caller's execution context.
-        using (ExecutionContext.SuppressFlow()) _ = SendAllAsync();
+        using (ExecutionContext.SuppressFlow())
+            _ = SendAllAsync();
     }
 
     private async Task SendAllAsync()
@@ -72,10 +84,13 @@ internal sealed class RequestBatcher<TItem, TResult>(
     {
         try
         {
-            IReadOnlyList<TResult> results = await send([.. callers.Select(caller => caller.Item)], isSplit).ConfigureAwait(false);
-            for (int i = 0; i < callers.Count; i++) callers[i].TrySetResult(results[i]);
+            IReadOnlyList<TResult> results = await send([.. callers.Select(caller => caller.Item)], isSplit)
+                .ConfigureAwait(false);
+            for (int i = 0; i < callers.Count; i++)
+                callers[i].TrySetResult(results[i]);
         }
-        catch (RaftQueueException exception) when (callers.Count > 1 && exception is { IsOutcomeUnknown: false, Status: (>= 400 and < 500) or 501 })
+        catch (RaftQueueException exception)
+            when (callers.Count > 1 && exception is { IsOutcomeUnknown: false, Status: (>= 400 and < 500) or 501 })
         {
             int half = callers.Count / 2;
             await SendAsync(callers[..half], isSplit: true).ConfigureAwait(false);
@@ -83,7 +98,8 @@ internal sealed class RequestBatcher<TItem, TResult>(
         }
         catch (Exception exception)
         {
-            foreach (Caller caller in callers) caller.TrySetException(exception);
+            foreach (Caller caller in callers)
+                caller.TrySetException(exception);
         }
     }
 
@@ -99,7 +115,8 @@ internal sealed class RequestBatcher<TItem, TResult>(
                 if (!next.Task.IsCompleted)
                 {
                     bytes += length(next.Item);
-                    if (bytes > maxBytes && taken.Count > 0) break;
+                    if (bytes > maxBytes && taken.Count > 0)
+                        break;
                     taken.Add(next);
                 }
 

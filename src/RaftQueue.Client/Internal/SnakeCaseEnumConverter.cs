@@ -9,10 +9,16 @@ namespace RaftQueue.Client;
 internal sealed class SnakeCaseEnumConverter<T> : JsonConverter<T>
     where T : struct, Enum
 {
-    public static T Parse(string? word) => Enum.TryParse(word?.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out T value) ? value : default;
+    public static T Parse(string? word) =>
+        Enum.TryParse(word?.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out T value) ? value : default;
 
-    public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => Parse(reader.GetString());
+    public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        Parse(reader.GetString());
 
     public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-        writer.WriteStringValue(JsonNamingPolicy.SnakeCaseLower.ConvertName(Enum.GetName(value) ?? throw new JsonException($"{value} is not a {typeof(T).Name}.")));
+        writer.WriteStringValue(
+            JsonNamingPolicy.SnakeCaseLower.ConvertName(
+                Enum.GetName(value) ?? throw new JsonException($"{value} is not a {typeof(T).Name}.")
+            )
+        );
 }

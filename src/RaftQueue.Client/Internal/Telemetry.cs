@@ -14,9 +14,21 @@ internal static class Telemetry
     private const string TraceState = "tracestate";
     private static readonly ActivitySource Source = new(Name);
     private static readonly Meter Meter = new(Name);
-    private static readonly Counter<long> Sent = Meter.CreateCounter<long>("messaging.client.sent.messages", "{message}", "Jobs enqueued.");
-    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>("messaging.client.consumed.messages", "{message}", "Jobs leased and started.");
-    private static readonly Histogram<double> Handled = Meter.CreateHistogram<double>("messaging.process.duration", "s", "Duration of job handlers.");
+    private static readonly Counter<long> Sent = Meter.CreateCounter<long>(
+        "messaging.client.sent.messages",
+        "{message}",
+        "Jobs enqueued."
+    );
+    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>(
+        "messaging.client.consumed.messages",
+        "{message}",
+        "Jobs leased and started."
+    );
+    private static readonly Histogram<double> Handled = Meter.CreateHistogram<double>(
+        "messaging.process.duration",
+        "s",
+        "Duration of job handlers."
+    );
 
     /// <summary>Starts a span for an enqueue, or returns null if there is no listener.</summary>
     public static Activity? StartSend(string queue) => Start("send", queue, ActivityKind.Producer, parent: default);
@@ -24,14 +36,19 @@ internal static class Telemetry
     /// <summary>Adds the current trace context to the job's headers, unless the job already has one.</summary>
     public static NewJob WithTrace(NewJob job)
     {
-        if (Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } id } span || job.Headers?.ContainsKey(TraceParent) == true) return job;
+        if (
+            Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } id } span
+            || job.Headers?.ContainsKey(TraceParent) == true
+        )
+            return job;
         job = job.WithHeader(TraceParent, id);
         return string.IsNullOrEmpty(span.TraceStateString) ? job : job.WithHeader(TraceState, span.TraceStateString);
     }
 
     public static void CountSent(string queue, long jobs)
     {
-        if (Sent.Enabled) Sent.Add(jobs, Tags("send", queue));
+        if (Sent.Enabled)
+            Sent.Add(jobs, Tags("send", queue));
     }
 
     /// <summary>Runs a handler in a child span of the enqueue, and records its duration and whether it failed.</summary>
@@ -41,7 +58,12 @@ internal static class Telemetry
     private static async Task<JobOutcome> RecordAsync(Job job, Func<Task<JobOutcome>> handle)
     {
         string? sender = job.Headers.GetValueOrDefault(TraceParent);
-        bool isKnown = ActivityContext.TryParse(sender, job.Headers.GetValueOrDefault(TraceState), isRemote: true, out ActivityContext parent);
+        bool isKnown = ActivityContext.TryParse(
+            sender,
+            job.Headers.GetValueOrDefault(TraceState),
+            isRemote: true,
+            out ActivityContext parent
+        );
         using Activity? span = Start("process", job.Queue, ActivityKind.Consumer, isKnown ? parent : default);
         span?.SetTag("messaging.message.id", job.Id);
         TagList tags = Tags("process", job.Queue);
@@ -60,17 +82,20 @@ internal static class Telemetry
 
     private static Activity? Start(string operation, string queue, ActivityKind kind, ActivityContext parent)
     {
-        if (!Source.HasListeners()) return null;
+        if (!Source.HasListeners())
+            return null;
         Activity? span = Source.StartActivity($"{operation} {queue}", kind, parent);
-        foreach (KeyValuePair<string, object?> tag in Tags(operation, queue)) span?.SetTag(tag.Key, tag.Value);
+        foreach (KeyValuePair<string, object?> tag in Tags(operation, queue))
+            span?.SetTag(tag.Key, tag.Value);
         return span;
     }
 
-    private static TagList Tags(string operation, string queue) => new()
-    {
-        { "messaging.system", "raftqueue" },
-        { "messaging.operation.name", operation },
-        { "messaging.operation.type", operation },
-        { "messaging.destination.name", queue },
-    };
+    private static TagList Tags(string operation, string queue) =>
+        new()
+        {
+            { "messaging.system", "raftqueue" },
+            { "messaging.operation.name", operation },
+            { "messaging.operation.type", operation },
+            { "messaging.destination.name", queue },
+        };
 }

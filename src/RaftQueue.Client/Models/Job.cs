@@ -50,16 +50,31 @@ public sealed record Job
     public string? UniqueKey { get; init; }
 
     // Source-generated deserialization sets omitted properties to null, overriding their initializers.
-    public IReadOnlyList<string> Tags { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<string> Tags
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
-    public IReadOnlyDictionary<string, string> Headers { get; init => field = value ?? ImmutableDictionary<string, string>.Empty; } = ImmutableDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> Headers
+    {
+        get;
+        init => field = value ?? ImmutableDictionary<string, string>.Empty;
+    } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The message attributes of a job that was sent by an SQS client, by name.</summary>
-    public IReadOnlyDictionary<string, MessageAttribute> Attributes { get; init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty; } =
-        ImmutableDictionary<string, MessageAttribute>.Empty;
+    public IReadOnlyDictionary<string, MessageAttribute> Attributes
+    {
+        get;
+        init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty;
+    } = ImmutableDictionary<string, MessageAttribute>.Empty;
 
     /// <summary>The named limits that must each have a free permit before the job can start.</summary>
-    public IReadOnlyList<string> Limits { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<string> Limits
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>
     /// The entry of <see cref="Limits"/> that is holding the job back, or null if there is none. Such a job is ready and has the
@@ -87,7 +102,11 @@ public sealed record Job
     public bool CancelRequested { get; init; }
 
     /// <summary>The most recent attempts, at most ten.</summary>
-    public IReadOnlyList<Attempt> Attempts { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<Attempt> Attempts
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
     public LeaseInfo? Lease { get; init; }
 
@@ -107,10 +126,18 @@ public sealed record Job
     /// <summary>
     /// The jobs in <see cref="NewJob.DependsOn"/>, in the same order, with their results. Omitted when jobs are listed.
     /// </summary>
-    public IReadOnlyList<JobDependency> Dependencies { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<JobDependency> Dependencies
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>The ids of up to 100 jobs in the same shard that depend on this job. Omitted when jobs are listed.</summary>
-    public IReadOnlyList<string> Dependents { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<string> Dependents
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>Whether the job is in a final state: succeeded, dead or cancelled.</summary>
     [JsonIgnore]

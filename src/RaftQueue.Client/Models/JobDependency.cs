@@ -7,7 +7,9 @@ namespace RaftQueue.Client;
 /// <param name="Result">Null if the dependency has no result, or if <see cref="ResultOmitted"/> is true.</param>
 public sealed record JobDependency(string Id, JsonText? Result = null)
 {
-    /// <summary>The dependency's state. Always set in a leased job; null while an unfinished dependency is in another shard.</summary>
+    /// <summary>
+    /// The dependency's state. Always set in a leased job; null while an unfinished dependency is in another shard.
+    /// </summary>
     public JobState? State { get; init; }
 
     /// <summary>Whether the dependent job is blocked waiting for this dependency.</summary>

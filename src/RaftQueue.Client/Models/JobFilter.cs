@@ -38,10 +38,12 @@ public sealed record JobFilter
     /// Formats the filter as query parameters, each prefixed with <c>&amp;</c>. They use the JSON names, and a list becomes one
     /// parameter per item.
     /// </summary>
-    internal string ToQuery() => string.Concat(
-        from field in JsonSerializer.SerializeToElement(this, ClientJson.Default.JobFilter).EnumerateObject()
-        from value in field.Value.ValueKind == JsonValueKind.Array ? field.Value.EnumerateArray().ToArray() : [field.Value]
-        let text = value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText()
-        where text.Length > 0
-        select $"&{field.Name}={Uri.EscapeDataString(text)}");
+    internal string ToQuery() =>
+        string.Concat(
+            from field in JsonSerializer.SerializeToElement(this, ClientJson.Default.JobFilter).EnumerateObject()
+            from value in field.Value.ValueKind == JsonValueKind.Array ? field.Value.EnumerateArray().ToArray() : [field.Value]
+            let text = value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText()
+            where text.Length > 0
+            select $"&{field.Name}={Uri.EscapeDataString(text)}"
+        );
 }

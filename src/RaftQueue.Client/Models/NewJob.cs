@@ -76,8 +76,12 @@ public sealed record NewJob : JobSettings
     /// <summary>Whether the meaning of this job depends on the other jobs in its request.</summary>
     internal bool UsesRefs => Ref is not null || DependsOn?.Any(id => id is ['#', ..]) == true;
 
-    internal NewJob WithHeader(string name, string value) => this with
-    {
-        Headers = new Dictionary<string, string>(Headers ?? ImmutableDictionary<string, string>.Empty, StringComparer.Ordinal) { [name] = value },
-    };
+    internal NewJob WithHeader(string name, string value) =>
+        this with
+        {
+            Headers = new Dictionary<string, string>(Headers ?? ImmutableDictionary<string, string>.Empty, StringComparer.Ordinal)
+            {
+                [name] = value,
+            },
+        };
 }

@@ -39,7 +39,8 @@ internal sealed class Membership
     public bool Truncate(LogIndex index)
     {
         int before = _history.Count;
-        while (_history.Count > 0 && CurrentIndex >= index && CurrentIndex.Value > 0) _history.RemoveAt(_history.Count - 1);
+        while (_history.Count > 0 && CurrentIndex >= index && CurrentIndex.Value > 0)
+            _history.RemoveAt(_history.Count - 1);
         return _history.Count != before;
     }
 

@@ -20,11 +20,15 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     {
         get
         {
-            if (state.Role != Role.Leader) return null;
+            if (state.Role != Role.Leader)
+                return null;
             MembershipRecord current = state.Members!;
-            if (!state.IsBootstrapped) return current;
-            if (!replication.Ready || IsUncommitted) return null;
-            if (current.IsJoint) return new MembershipRecord(current.Voters, current.Learners);
+            if (!state.IsBootstrapped)
+                return current;
+            if (!replication.Ready || IsUncommitted)
+                return null;
+            if (current.IsJoint)
+                return new MembershipRecord(current.Voters, current.Learners);
             return _requested ?? NextSwap(current) ?? NextPromotion(current);
         }
     }
@@ -48,17 +52,22 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     public void Swap(MemberInfo seen)
     {
         MemberInfo? member = state.Members!.Find(seen.Id);
-        if (seen.Id == state.Self || member is null || member.Incarnation == seen.Incarnation) _swaps.Remove(seen.Id.Value);
-        else _swaps[seen.Id.Value] = seen;
+        if (seen.Id == state.Self || member is null || member.Incarnation == seen.Incarnation)
+            _swaps.Remove(seen.Id.Value);
+        else
+            _swaps[seen.Id.Value] = seen;
     }
 
     public MembershipChangeResult Request(MembershipChange change)
     {
-        if (state.Role != Role.Leader) return MembershipChangeResult.NotLeader;
-        if (!replication.Ready) return MembershipChangeResult.NotReady;
+        if (state.Role != Role.Leader)
+            return MembershipChangeResult.NotLeader;
+        if (!replication.Ready)
+            return MembershipChangeResult.NotReady;
         MembershipRecord current = state.Members!;
         bool changing = current.IsJoint || _requested is not null || IsUncommitted;
-        if (changing) return MembershipChangeResult.InProgress;
+        if (changing)
+            return MembershipChangeResult.InProgress;
         return change.Kind switch
         {
             MembershipChangeKind.AddLearner => AddLearner(current, change.Member!),
@@ -71,7 +80,9 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     {
         if (current.Find(member.Id) is { } held)
         {
-            return held.Incarnation == member.Incarnation ? MembershipChangeResult.AlreadyDone : MembershipChangeResult.Impossible;
+            return held.Incarnation == member.Incarnation
+                ? MembershipChangeResult.AlreadyDone
+                : MembershipChangeResult.Impossible;
         }
 
         return RequestMembership(current.Voters, [.. current.Learners, member], []);
@@ -79,23 +90,32 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
 
     private MembershipChangeResult Promote(MembershipRecord current, NodeId id)
     {
-        if (current.Voters.Any(voter => voter.Id == id)) return MembershipChangeResult.AlreadyDone;
+        if (current.Voters.Any(voter => voter.Id == id))
+            return MembershipChangeResult.AlreadyDone;
         MemberInfo? learner = current.Learners.FirstOrDefault(member => member.Id == id);
-        if (learner is null) return MembershipChangeResult.Unknown;
-        if (!HasCaughtUp(id)) return MembershipChangeResult.NotCaughtUp;
+        if (learner is null)
+            return MembershipChangeResult.Unknown;
+        if (!HasCaughtUp(id))
+            return MembershipChangeResult.NotCaughtUp;
         return RequestMembership([.. current.Voters, AsVoter(learner)], Without(current.Learners, id), current.Voters);
     }
 
     private MembershipChangeResult Remove(MembershipRecord current, NodeId id)
     {
-        if (current.Find(id) is null) return MembershipChangeResult.Unknown;
-        if (current.Learners.Any(member => member.Id == id)) return RequestMembership(current.Voters, Without(current.Learners, id), []);
-        if (current.Voters.Count == 1) return MembershipChangeResult.LastVoter;
+        if (current.Find(id) is null)
+            return MembershipChangeResult.Unknown;
+        if (current.Learners.Any(member => member.Id == id))
+            return RequestMembership(current.Voters, Without(current.Learners, id), []);
+        if (current.Voters.Count == 1)
+            return MembershipChangeResult.LastVoter;
         return RequestMembership(Without(current.Voters, id), current.Learners, current.Voters);
     }
 
     private MembershipChangeResult RequestMembership(
-        IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing)
+        IEnumerable<MemberInfo> voters,
+        IEnumerable<MemberInfo> learners,
+        IEnumerable<MemberInfo> outgoing
+    )
     {
         _requested = TryCreate(voters, learners, outgoing);
         return _requested is null ? MembershipChangeResult.Impossible : MembershipChangeResult.Accepted;
@@ -106,11 +126,14 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         foreach (MemberInfo seen in _swaps.Values)
         {
             MemberInfo? old = current.Find(seen.Id);
-            if (old is null || old.Incarnation == seen.Incarnation) continue;
+            if (old is null || old.Incarnation == seen.Incarnation)
+                continue;
             bool wasVoter = current.IsVoter(seen.Id);
             MemberInfo fresh = seen with { PromoteWhenCaughtUp = wasVoter || old.PromoteWhenCaughtUp };
-            if (!wasVoter) return TryCreate(current.Voters, [.. Without(current.Learners, seen.Id), fresh], []);
-            if (current.Voters.Count == 1) continue;
+            if (!wasVoter)
+                return TryCreate(current.Voters, [.. Without(current.Learners, seen.Id), fresh], []);
+            if (current.Voters.Count == 1)
+                continue;
             return TryCreate(Without(current.Voters, seen.Id), [.. current.Learners, fresh], current.Voters);
         }
 
@@ -120,14 +143,21 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     private MembershipRecord? NextPromotion(MembershipRecord current)
     {
         MemberInfo? ready = current.Learners.FirstOrDefault(learner => learner.PromoteWhenCaughtUp && HasCaughtUp(learner.Id));
-        if (ready is null) return null;
+        if (ready is null)
+            return null;
         return TryCreate([.. current.Voters, AsVoter(ready)], Without(current.Learners, ready.Id), current.Voters);
     }
 
     private static MembershipRecord? TryCreate(
-        IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo> learners, IEnumerable<MemberInfo> outgoing) =>
+        IEnumerable<MemberInfo> voters,
+        IEnumerable<MemberInfo> learners,
+        IEnumerable<MemberInfo> outgoing
+    ) =>
         MembershipRecord.FromOrdered(
-            [.. voters.OrderBy(member => member.Id.Value)], [.. learners.OrderBy(member => member.Id.Value)], [.. outgoing]);
+            [.. voters.OrderBy(member => member.Id.Value)],
+            [.. learners.OrderBy(member => member.Id.Value)],
+            [.. outgoing]
+        );
 
     /// <summary>The learner must also have stored the membership that lists it, because until then it would not vote.</summary>
     private bool HasCaughtUp(NodeId id) =>

@@ -23,7 +23,8 @@ internal static class MembershipCodec
         foreach (IReadOnlyList<MemberInfo> list in Lists(record))
         {
             size += list.Sum(member =>
-                MemberBytes + 2 + Strict.GetByteCount(member.PeerAddress) + Strict.GetByteCount(member.HttpAddress));
+                MemberBytes + 2 + Strict.GetByteCount(member.PeerAddress) + Strict.GetByteCount(member.HttpAddress)
+            );
         }
 
         byte[] bytes = new byte[size];
@@ -34,7 +35,8 @@ internal static class MembershipCodec
         int at = 4;
         foreach (IReadOnlyList<MemberInfo> list in Lists(record))
         {
-            foreach (MemberInfo member in list) at += Write(bytes.AsSpan(at), member);
+            foreach (MemberInfo member in list)
+                at += Write(bytes.AsSpan(at), member);
         }
 
         Invariant.That(at == size, "an encoded membership has the computed length");
@@ -44,18 +46,27 @@ internal static class MembershipCodec
     public static bool TryDecode(ReadOnlySpan<byte> data, out MembershipRecord? record)
     {
         record = null;
-        if (data.Length < 4 || data[0] != Format) return false;
-        int voters = data[1], learners = data[2], outgoing = data[3];
-        if (voters > MembershipRecord.MaxMembers || learners > MembershipRecord.MaxMembers || outgoing > MembershipRecord.MaxMembers)
+        if (data.Length < 4 || data[0] != Format)
+            return false;
+        int voters = data[1],
+            learners = data[2],
+            outgoing = data[3];
+        if (
+            voters > MembershipRecord.MaxMembers
+            || learners > MembershipRecord.MaxMembers
+            || outgoing > MembershipRecord.MaxMembers
+        )
         {
             return false;
         }
 
         data = data[4..];
-        if (!TryTake(ref data, voters, out MemberInfo[] voterList)
+        if (
+            !TryTake(ref data, voters, out MemberInfo[] voterList)
             || !TryTake(ref data, learners, out MemberInfo[] learnerList)
             || !TryTake(ref data, outgoing, out MemberInfo[] outgoingList)
-            || !data.IsEmpty)
+            || !data.IsEmpty
+        )
         {
             return false;
         }
@@ -66,17 +77,21 @@ internal static class MembershipCodec
 
     public static bool AddressFits(string address)
     {
-        if (address is null || address.Length > MembershipRecord.MaxAddressBytes) return false;
+        if (address is null || address.Length > MembershipRecord.MaxAddressBytes)
+            return false;
         for (int i = 0; i < address.Length; i++)
         {
-            if (char.IsHighSurrogate(address[i]) && i + 1 < address.Length && char.IsLowSurrogate(address[i + 1])) i++;
-            else if (char.IsSurrogate(address[i])) return false;
+            if (char.IsHighSurrogate(address[i]) && i + 1 < address.Length && char.IsLowSurrogate(address[i + 1]))
+                i++;
+            else if (char.IsSurrogate(address[i]))
+                return false;
         }
 
         return Strict.GetByteCount(address) <= MembershipRecord.MaxAddressBytes;
     }
 
-    private static IReadOnlyList<MemberInfo>[] Lists(MembershipRecord record) => [record.Voters, record.Learners, record.Outgoing];
+    private static IReadOnlyList<MemberInfo>[] Lists(MembershipRecord record) =>
+        [record.Voters, record.Learners, record.Outgoing];
 
     private static int Write(Span<byte> destination, MemberInfo member)
     {
@@ -101,12 +116,14 @@ internal static class MembershipCodec
         members = count == 0 ? [] : new MemberInfo[count];
         for (int i = 0; i < count; i++)
         {
-            if (data.Length < MemberBytes || data[12] > PromoteFlag) return false;
+            if (data.Length < MemberBytes || data[12] > PromoteFlag)
+                return false;
             var id = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(data));
             var incarnation = new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(data[4..]));
             bool promote = data[12] == PromoteFlag;
             data = data[MemberBytes..];
-            if (!TryTakeText(ref data, out string peer) || !TryTakeText(ref data, out string http)) return false;
+            if (!TryTakeText(ref data, out string peer) || !TryTakeText(ref data, out string http))
+                return false;
             members[i] = new MemberInfo(id, incarnation, peer, http) { PromoteWhenCaughtUp = promote };
         }
 
@@ -116,9 +133,11 @@ internal static class MembershipCodec
     private static bool TryTakeText(ref ReadOnlySpan<byte> data, out string text)
     {
         text = "";
-        if (data.IsEmpty || data.Length - 1 < data[0]) return false;
+        if (data.IsEmpty || data.Length - 1 < data[0])
+            return false;
         ReadOnlySpan<byte> bytes = data.Slice(1, data[0]);
-        if (!System.Text.Unicode.Utf8.IsValid(bytes)) return false;
+        if (!System.Text.Unicode.Utf8.IsValid(bytes))
+            return false;
         text = Strict.GetString(bytes);
         data = data[(1 + bytes.Length)..];
         return true;

@@ -23,11 +23,15 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// Throws <see cref="ArgumentException"/> if the lists are not a valid membership. See <see cref="GetValidationError"/>.
     /// </summary>
     public MembershipRecord(
-        IEnumerable<MemberInfo> voters, IEnumerable<MemberInfo>? learners = null, IEnumerable<MemberInfo>? outgoing = null)
+        IEnumerable<MemberInfo> voters,
+        IEnumerable<MemberInfo>? learners = null,
+        IEnumerable<MemberInfo>? outgoing = null
+    )
         : this(Ordered(voters), Ordered(learners ?? []), Ordered(outgoing ?? []))
     {
         string? error = GetValidationError(_voters, _learners, _outgoing);
-        if (error is not null) throw new ArgumentException(error, nameof(voters));
+        if (error is not null)
+            throw new ArgumentException(error, nameof(voters));
     }
 
     private MembershipRecord(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
@@ -60,7 +64,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// <summary>Returns whether the current member with this id counts toward the quorum of either half.</summary>
     public bool IsVoter(NodeId id)
     {
-        if (FindIn(_voters, id) is not null) return true;
+        if (FindIn(_voters, id) is not null)
+            return true;
         return FindIn(_outgoing, id) is { } outgoing
             && (FindIn(_learners, id) is not { } learner || learner.Incarnation == outgoing.Incarnation);
     }
@@ -69,7 +74,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     public byte[] Encode() => MembershipCodec.Encode(this);
 
     /// <summary>Returns false for any input that <see cref="Encode"/> could not have produced. Never throws.</summary>
-    public static bool TryDecode(ReadOnlySpan<byte> data, out MembershipRecord? record) => MembershipCodec.TryDecode(data, out record);
+    public static bool TryDecode(ReadOnlySpan<byte> data, out MembershipRecord? record) =>
+        MembershipCodec.TryDecode(data, out record);
 
     public bool Equals(MembershipRecord? other) =>
         other is not null
@@ -82,8 +88,10 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     public override int GetHashCode()
     {
         int hash = _outgoing.Length;
-        foreach (MemberInfo voter in _voters) hash = unchecked((hash * 31) + voter.Id.Value);
-        foreach (MemberInfo learner in _learners) hash = unchecked((hash * 31) + learner.Id.Value);
+        foreach (MemberInfo voter in _voters)
+            hash = unchecked((hash * 31) + voter.Id.Value);
+        foreach (MemberInfo learner in _learners)
+            hash = unchecked((hash * 31) + learner.Id.Value);
         return hash;
     }
 
@@ -110,24 +118,30 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// </summary>
     internal static string? GetValidationError(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
     {
-        if (voters.Length == 0) return "a membership must have at least one voter";
+        if (voters.Length == 0)
+            return "a membership must have at least one voter";
         foreach (MemberInfo[] list in new[] { voters, learners, outgoing })
         {
-            if (list.Length > MaxMembers) return "a membership must have at most 31 members per list";
+            if (list.Length > MaxMembers)
+                return "a membership must have at most 31 members per list";
             for (int i = 0; i < list.Length; i++)
             {
-                if (list[i].Id.Value <= 0) return "a member's id must be at least 1";
-                if (list[i].Incarnation.IsNone) return "a member must have an incarnation";
+                if (list[i].Id.Value <= 0)
+                    return "a member's id must be at least 1";
+                if (list[i].Incarnation.IsNone)
+                    return "a member must have an incarnation";
                 if (!MembershipCodec.AddressFits(list[i].PeerAddress) || !MembershipCodec.AddressFits(list[i].HttpAddress))
                 {
                     return "a member's address must be well formed and at most 255 bytes";
                 }
 
-                if (i > 0 && list[i].Id == list[i - 1].Id) return "a member must not appear twice in a list";
+                if (i > 0 && list[i].Id == list[i - 1].Id)
+                    return "a member must not appear twice in a list";
             }
         }
 
-        if (learners.Any(learner => FindIn(voters, learner.Id) is not null)) return "a learner must not also be a voter";
+        if (learners.Any(learner => FindIn(voters, learner.Id) is not null))
+            return "a learner must not also be a voter";
         if (outgoing.Any(old => FindIn(voters, old.Id) is { } now && now.Incarnation != old.Incarnation))
         {
             return "a new incarnation must join as a learner first";
@@ -142,7 +156,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     {
         for (int i = 1; i < members.Length; i++)
         {
-            if (members[i].Id <= members[i - 1].Id) return false;
+            if (members[i].Id <= members[i - 1].Id)
+                return false;
         }
 
         return true;
@@ -152,7 +167,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     {
         foreach (MemberInfo member in members)
         {
-            if (member.Id == id) return member;
+            if (member.Id == id)
+                return member;
         }
 
         return null;

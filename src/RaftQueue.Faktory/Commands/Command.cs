@@ -6,7 +6,11 @@ namespace RaftQueue.Faktory.Commands;
 /// <param name="RunAsync">Executes the command and returns the response, or throws a <see cref="FaktoryException"/>.</param>
 /// <param name="MaxBytes">The maximum length of the command's line.</param>
 /// <param name="IsNewWork">Whether the command is rejected while there are too many connections.</param>
-internal sealed record Command(Func<CommandContext, Task<ReadOnlyMemory<byte>>> RunAsync, Func<FaktoryLimits, int> MaxBytes, bool IsNewWork)
+internal sealed record Command(
+    Func<CommandContext, Task<ReadOnlyMemory<byte>>> RunAsync,
+    Func<FaktoryLimits, int> MaxBytes,
+    bool IsNewWork
+)
 {
     /// <summary>The allowance for everything except a job's arguments, which have their own limit.</summary>
     private const int OtherBytes = 128 * 1024;
@@ -23,9 +27,16 @@ internal sealed record Command(Func<CommandContext, Task<ReadOnlyMemory<byte>>> 
         ["INFO"] = new(InfoHandler.RunAsync, ShortLimit, IsNewWork: false),
         ["QUEUE"] = new(QueueCommands.RunAsync, ShortLimit, IsNewWork: true),
         ["MUTATE"] = new(MutateHandler.RunAsync, ShortLimit, IsNewWork: true),
-        ["FLUSH"] = Unsupported("FLUSH is refused: it would delete the jobs of every application in this cluster; delete queues individually instead"),
-        ["TRACK"] = Unsupported("tracking is a Faktory Enterprise feature that RaftQueue does not support; use GET /v1/jobs/{id} to inspect a job"),
-        ["BATCH"] = Unsupported("batches are a Faktory Enterprise feature that RaftQueue does not support; use job dependencies in the HTTP API instead"),
+        ["FLUSH"] = Unsupported(
+            "FLUSH is refused: it would delete the jobs of every application in this cluster; delete queues individually instead"
+        ),
+        ["TRACK"] = Unsupported(
+            "tracking is a Faktory Enterprise feature that RaftQueue does not support; use GET /v1/jobs/{id} to inspect a job"
+        ),
+        ["BATCH"] = Unsupported(
+            "batches are a Faktory Enterprise feature that RaftQueue does not support; "
+                + "use job dependencies in the HTTP API instead"
+        ),
     };
 
     /// <summary>Returns the command with this name, or null if there is none.</summary>
@@ -33,5 +44,6 @@ internal sealed record Command(Func<CommandContext, Task<ReadOnlyMemory<byte>>> 
 
     private static int ShortLimit(FaktoryLimits limits) => OtherBytes;
 
-    private static Command Unsupported(string reason) => new(_ => throw new FaktoryException(reason), ShortLimit, IsNewWork: false);
+    private static Command Unsupported(string reason) =>
+        new(_ => throw new FaktoryException(reason), ShortLimit, IsNewWork: false);
 }

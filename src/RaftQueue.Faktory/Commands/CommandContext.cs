@@ -7,7 +7,12 @@ namespace RaftQueue.Faktory.Commands;
 /// <param name="Worker">The client's <c>wid</c>, which is empty for a producer.</param>
 /// <param name="Arguments">The text after the verb: JSON or a list of names.</param>
 /// <param name="Aborted">Signaled when the client disconnects.</param>
-internal sealed record CommandContext(FaktoryFrontEnd FrontEnd, byte[] Worker, ReadOnlyMemory<byte> Arguments, CancellationToken Aborted)
+internal sealed record CommandContext(
+    FaktoryFrontEnd FrontEnd,
+    byte[] Worker,
+    ReadOnlyMemory<byte> Arguments,
+    CancellationToken Aborted
+)
 {
     public string[] Words() => Encoding.UTF8.GetString(Arguments.Span).Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

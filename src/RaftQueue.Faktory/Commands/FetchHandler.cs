@@ -19,15 +19,29 @@ internal static class FetchHandler
     public static async Task<ReadOnlyMemory<byte>> FetchAsync(CommandContext context)
     {
         string[] names = context.Words();
-        byte[][] queues = [.. (names.Length == 0 ? [QueueNames.Default] : names).Distinct(StringComparer.Ordinal).Select(QueueNames.Validate)];
-        if (queues.Length > JobLimits.MaxQueuesPerLease) throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
+        byte[][] queues =
+        [
+            .. (names.Length == 0 ? [QueueNames.Default] : names).Distinct(StringComparer.Ordinal).Select(QueueNames.Validate),
+        ];
+        if (queues.Length > JobLimits.MaxQueuesPerLease)
+            throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
         LeaseOutcome outcome = await context.FrontEnd.Requests.LeaseAsync(Order, WaitMs, context.Aborted).ConfigureAwait(false);
-        if (outcome.IsGrant) return await DeliverAsync(context, outcome.Leased).ConfigureAwait(false);
+        if (outcome.IsGrant)
+            return await DeliverAsync(context, outcome.Leased).ConfigureAwait(false);
         // During an outage, a waiting worker gets an empty response instead of an error.
-        if (!RetryingRequests.IsTransientFailure(outcome.Leased)) FaktoryException.ThrowIfFailed(outcome.Leased);
+        if (!RetryingRequests.IsTransientFailure(outcome.Leased))
+            FaktoryException.ThrowIfFailed(outcome.Leased);
         return Reply.Null;
 
-        LeaseParameters Order(long waitMs) => new() { Queues = queues, MaxBytes = MaxBytes, LeaseMs = Reservation.DefaultMs, WaitMs = waitMs, Worker = context.Worker };
+        LeaseParameters Order(long waitMs) =>
+            new()
+            {
+                Queues = queues,
+                MaxBytes = MaxBytes,
+                LeaseMs = Reservation.DefaultMs,
+                WaitMs = waitMs,
+                Worker = context.Worker,
+            };
     }
 
     private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, CommandOutcome leased)
@@ -36,8 +50,11 @@ internal static class FetchHandler
         // The reservation time is stored in the job, and Faktory workers never extend a lease, so extend it here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)
         {
-            TokenResult extended = await context.FrontEnd.FinishAsync(CommandType.Extend, job.Token, leaseMs: job.ReserveMs).ConfigureAwait(false);
-            if (extended.State == TokenState.LeaseLost) return Reply.Null;
+            TokenResult extended = await context
+                .FrontEnd.FinishAsync(CommandType.Extend, job.Token, leaseMs: job.ReserveMs)
+                .ConfigureAwait(false);
+            if (extended.State == TokenState.LeaseLost)
+                return Reply.Null;
         }
 
         if (context.Aborted.IsCancellationRequested)
@@ -53,7 +70,10 @@ internal static class FetchHandler
     private static FetchedJob Read(in CommandOutcome leased)
     {
         GrantView grant = default;
-        bool isRead = CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result) && result.Body.TryReadArrayHeader(out _) && GrantView.TryRead(ref result.Body, out grant);
+        bool isRead =
+            CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)
+            && result.Body.TryReadArrayHeader(out _)
+            && GrantView.TryRead(ref result.Body, out grant);
         Invariant.That(isRead, "the result of a lease can be read");
         return FetchedJob.Read(leased.Shard, grant);
     }

@@ -28,9 +28,11 @@ internal static class FinishHandler
 
     private static async Task FinishAsync(CommandContext context, CommandType verb, string jid, byte[] error)
     {
-        if (await context.FrontEnd.Leased.FindAsync(jid, context.Worker).ConfigureAwait(false) is not { } token) return;
+        if (await context.FrontEnd.Leased.FindAsync(jid, context.Worker).ConfigureAwait(false) is not { } token)
+            return;
         TokenResult result = await context.FrontEnd.FinishAsync(verb, token, error).ConfigureAwait(false);
-        if (result.State is TokenState.NotApplied or TokenState.Unknown) throw new FaktoryException(FaktoryException.NoLeader);
+        if (result.State is TokenState.NotApplied or TokenState.Unknown)
+            throw new FaktoryException(FaktoryException.NoLeader);
         context.FrontEnd.Leased.Remove(jid);
     }
 
@@ -41,12 +43,15 @@ internal static class FinishHandler
     {
         string message = failure.Text("message") ?? "";
         string type = failure.Text("errtype") ?? "";
-        var text = new StringBuilder(type.Length == 0 || message.StartsWith(type, StringComparison.Ordinal) ? message : $"{type}: {message}");
+        var text = new StringBuilder(
+            type.Length == 0 || message.StartsWith(type, StringComparison.Ordinal) ? message : $"{type}: {message}"
+        );
         if (failure.TryGetProperty("backtrace", out JsonElement lines) && lines.ValueKind == JsonValueKind.Array)
         {
             foreach (JsonElement line in lines.EnumerateArray())
             {
-                if (line.ValueKind == JsonValueKind.String && text.Length < JobLimits.MaxErrorBytes) text.Append('\n').Append(line.GetString());
+                if (line.ValueKind == JsonValueKind.String && text.Length < JobLimits.MaxErrorBytes)
+                    text.Append('\n').Append(line.GetString());
             }
         }
 
@@ -56,7 +61,8 @@ internal static class FinishHandler
     private static byte[] Truncate(byte[] utf8)
     {
         int end = Math.Min(utf8.Length, JobLimits.MaxErrorBytes);
-        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80) end--; // Do not split a UTF-8 character.
+        while (end < utf8.Length && (utf8[end] & 0xC0) == 0x80)
+            end--; // Do not split a UTF-8 character.
         return utf8[..end];
     }
 }

@@ -15,18 +15,25 @@ internal static class InfoHandler
     {
         var queues = new JsonObject();
         var states = new long[JobStates.Count];
-        long retrying = 0, failed = 0, succeeded = 0;
-        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
-        {
-            queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
-            for (int i = 0; i < states.Length; i++) states[i] += queue.CountOf((JobState)i);
-            retrying += queue.Retrying;
-            failed += queue.FailedTotal;
-            succeeded += queue.SucceededTotal;
-        }).ConfigureAwait(false);
+        long retrying = 0,
+            failed = 0,
+            succeeded = 0;
+        await QueueNames
+            .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+            {
+                queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
+                for (int i = 0; i < states.Length; i++)
+                    states[i] += queue.CountOf((JobState)i);
+                retrying += queue.Retrying;
+                failed += queue.FailedTotal;
+                succeeded += queue.SucceededTotal;
+            })
+            .ConfigureAwait(false);
         var information = new JsonObject
         {
-            ["server_utc_time"] = DateTimeOffset.FromUnixTimeMilliseconds(context.FrontEnd.Requests.UnixMs).ToString("HH:mm:ss 'UTC'", CultureInfo.InvariantCulture),
+            ["server_utc_time"] = DateTimeOffset
+                .FromUnixTimeMilliseconds(context.FrontEnd.Requests.UnixMs)
+                .ToString("HH:mm:ss 'UTC'", CultureInfo.InvariantCulture),
             ["faktory"] = new JsonObject
             {
                 ["default_size"] = queues[QueueNames.Default]?.GetValue<long>() ?? 0,

@@ -17,20 +17,28 @@ internal static class MutateHandler
         string change = json.RootElement.Text("cmd") ?? "";
         string target = json.RootElement.Text("target") ?? "";
         bool isDead = target == "dead";
-        if (!isDead && target is not ("scheduled" or "retries")) throw new FaktoryException("invalid target for mutation command");
+        if (!isDead && target is not ("scheduled" or "retries"))
+            throw new FaktoryException("invalid target for mutation command");
         BulkAction action = change switch
         {
             "clear" or "discard" => isDead ? BulkAction.Delete : BulkAction.Cancel,
             "requeue" when isDead => BulkAction.Retry,
-            "requeue" or "kill" => throw new FaktoryException($"RaftQueue cannot {change} {target} jobs; use the HTTP API to change them individually"),
+            "requeue" or "kill" => throw new FaktoryException(
+                $"RaftQueue cannot {change} {target} jobs; use the HTTP API to change them individually"
+            ),
             _ => throw new FaktoryException("unknown mutate operation"),
         };
-        await ChangeAsync(context, action, new()
-        {
-            States = 1 << (int)(isDead ? JobState.Dead : JobState.Scheduled),
-            Retrying = isDead ? null : target == "retries",
-            Type = Encoding.UTF8.GetBytes(TypeOf(json.RootElement)),
-        }).ConfigureAwait(false);
+        await ChangeAsync(
+                context,
+                action,
+                new()
+                {
+                    States = 1 << (int)(isDead ? JobState.Dead : JobState.Scheduled),
+                    Retrying = isDead ? null : target == "retries",
+                    Type = Encoding.UTF8.GetBytes(TypeOf(json.RootElement)),
+                }
+            )
+            .ConfigureAwait(false);
         return Reply.Ok;
     }
 
@@ -48,14 +56,26 @@ internal static class MutateHandler
     private static async Task SendAsync(CommandContext context, IReadOnlyList<ShardId> shards, byte[] command)
     {
         foreach (ShardId shard in shards)
-            FaktoryException.ThrowIfFailed(await context.FrontEnd.Requests.SubmitAsync(shard, CommandType.Bulk, command, CancellationToken.None).ConfigureAwait(false));
+            FaktoryException.ThrowIfFailed(
+                await context
+                    .FrontEnd.Requests.SubmitAsync(shard, CommandType.Bulk, command, CancellationToken.None)
+                    .ConfigureAwait(false)
+            );
     }
 
     /// <summary>Returns the job type to filter by, or an empty string for all types.</summary>
     private static string TypeOf(JsonElement mutation)
     {
-        if (!mutation.TryGetProperty("filter", out JsonElement filter) || filter.ValueKind != JsonValueKind.Object) return "";
-        if (filter.Text("regexp") is not (null or "" or "*") || (filter.TryGetProperty("jids", out JsonElement jids) && jids.ValueKind == JsonValueKind.Array && jids.GetArrayLength() > 0))
+        if (!mutation.TryGetProperty("filter", out JsonElement filter) || filter.ValueKind != JsonValueKind.Object)
+            return "";
+        if (
+            filter.Text("regexp") is not (null or "" or "*")
+            || (
+                filter.TryGetProperty("jids", out JsonElement jids)
+                && jids.ValueKind == JsonValueKind.Array
+                && jids.GetArrayLength() > 0
+            )
+        )
             throw new FaktoryException("RaftQueue can only filter by jobtype, not by jids or regexp");
         return filter.Text("jobtype") ?? "";
     }

@@ -18,15 +18,19 @@ internal static class PushHandler
     {
         using JsonDocument json = JsonText.Parse(context.Arguments);
         var job = PushedJob.Read(json.RootElement, context.FrontEnd.Limits);
-        return await EnqueueAsync(context, [job], part: 0).ConfigureAwait(false) is { } error ? throw new FaktoryException(error) : Reply.Ok;
+        return await EnqueueAsync(context, [job], part: 0).ConfigureAwait(false) is { } error
+            ? throw new FaktoryException(error)
+            : Reply.Ok;
     }
 
     /// <summary>Responds with the errors of the jobs that were not enqueued, keyed by <c>jid</c>.</summary>
     public static async Task<ReadOnlyMemory<byte>> PushManyAsync(CommandContext context)
     {
         using JsonDocument json = JsonText.Parse(context.Arguments);
-        if (json.RootElement.ValueKind != JsonValueKind.Array) throw new FaktoryException("invalid JSON: expected an array of jobs");
-        if (json.RootElement.GetArrayLength() > MaxJobs) throw new FaktoryException($"at most {MaxJobs} jobs can be pushed at a time");
+        if (json.RootElement.ValueKind != JsonValueKind.Array)
+            throw new FaktoryException("invalid JSON: expected an array of jobs");
+        if (json.RootElement.GetArrayLength() > MaxJobs)
+            throw new FaktoryException($"at most {MaxJobs} jobs can be pushed at a time");
         var errors = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var jobs = new List<PushedJob>();
         foreach (JsonElement element in json.RootElement.EnumerateArray())
@@ -41,11 +45,17 @@ internal static class PushHandler
             }
         }
 
-        PushedJob[][] parts = [.. jobs.GroupBy(static job => Encoding.ASCII.GetString(job.Queue), StringComparer.Ordinal).SelectMany(queue => queue.Chunk(context.FrontEnd.Limits.BatchJobs))];
-        string?[] partErrors = await Task.WhenAll(parts.Select((part, number) => EnqueueAsync(context, part, number))).ConfigureAwait(false);
+        PushedJob[][] parts =
+        [
+            .. jobs.GroupBy(static job => Encoding.ASCII.GetString(job.Queue), StringComparer.Ordinal)
+                .SelectMany(queue => queue.Chunk(context.FrontEnd.Limits.BatchJobs)),
+        ];
+        string?[] partErrors = await Task.WhenAll(parts.Select((part, number) => EnqueueAsync(context, part, number)))
+            .ConfigureAwait(false);
         for (int i = 0; i < parts.Length; i++)
         {
-            foreach (PushedJob job in partErrors[i] is null ? [] : parts[i]) errors[job.Jid] = partErrors[i]!;
+            foreach (PushedJob job in partErrors[i] is null ? [] : parts[i])
+                errors[job.Jid] = partErrors[i]!;
         }
 
         return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(errors));
@@ -59,7 +69,11 @@ internal static class PushHandler
         // key.
         string line = Convert.ToHexStringLower(SHA256.HashData(context.Arguments.Span));
         IdempotencyKey key = IdempotencyKey.Of("", $"faktory/{part}", line, body: default);
-        return FaktoryException.ErrorOf(await context.FrontEnd.Requests.EnqueueAsync(queue, CommandOf(queue, jobs, key), CancellationToken.None).ConfigureAwait(false));
+        return FaktoryException.ErrorOf(
+            await context
+                .FrontEnd.Requests.EnqueueAsync(queue, CommandOf(queue, jobs, key), CancellationToken.None)
+                .ConfigureAwait(false)
+        );
     }
 
     private static ReadOnlyMemory<byte> CommandOf(byte[] queue, PushedJob[] jobs, IdempotencyKey key)
@@ -67,7 +81,8 @@ internal static class PushHandler
         using var command = new PooledBuffer();
         var writer = new MessagePackWriter(command);
         EnqueueCommand.WriteStart(writer, key.Envelope, queue, single: false, jobs.Length);
-        foreach (PushedJob job in jobs) job.Write(writer);
+        foreach (PushedJob job in jobs)
+            job.Write(writer);
         return command.Detach();
     }
 }

@@ -15,12 +15,20 @@ internal static class QueueCommands
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)
     {
         string[] words = context.Words();
-        if (words.Length < 2) throw new FaktoryException("QUEUE requires a subcommand and at least one queue name");
+        if (words.Length < 2)
+            throw new FaktoryException("QUEUE requires a subcommand and at least one queue name");
         var names = words[1..].ToHashSet(StringComparer.Ordinal);
-        if (words[0] == "LATENCY") return await GetLatencyAsync(context, names).ConfigureAwait(false);
-        if (names.Contains("*")) await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))).ConfigureAwait(false);
+        if (words[0] == "LATENCY")
+            return await GetLatencyAsync(context, names).ConfigureAwait(false);
+        if (names.Contains("*"))
+            await QueueNames
+                .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+                    names.Add(Encoding.ASCII.GetString(queue.Name))
+                )
+                .ConfigureAwait(false);
         names.Remove("*");
-        foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray()) await ChangeAsync(context, words[0], queue).ConfigureAwait(false);
+        foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray())
+            await ChangeAsync(context, words[0], queue).ConfigureAwait(false);
         return Reply.Ok;
     }
 
@@ -29,7 +37,13 @@ internal static class QueueCommands
         if (verb == "REMOVE")
         {
             // As in Faktory, leased and scheduled jobs are not removed. The cancelled jobs can still be retried.
-            await MutateHandler.ChangeAsync(context, BulkAction.Cancel, new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }).ConfigureAwait(false);
+            await MutateHandler
+                .ChangeAsync(
+                    context,
+                    BulkAction.Cancel,
+                    new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }
+                )
+                .ConfigureAwait(false);
             return;
         }
 
@@ -39,8 +53,11 @@ internal static class QueueCommands
             "RESUME" => CommandType.Resume,
             _ => throw new FaktoryException("QUEUE supports the subcommands PAUSE, RESUME, REMOVE and LATENCY"),
         };
-        CommandOutcome outcome = await context.FrontEnd.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None).ConfigureAwait(false);
-        if (outcome.Code != ResultCode.QueueNotFound) FaktoryException.ThrowIfFailed(outcome);
+        CommandOutcome outcome = await context
+            .FrontEnd.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None)
+            .ConfigureAwait(false);
+        if (outcome.Code != ResultCode.QueueNotFound)
+            FaktoryException.ThrowIfFailed(outcome);
     }
 
     private static byte[] CommandOf(byte[] queue)
@@ -55,12 +72,16 @@ internal static class QueueCommands
     {
         long nowMs = context.FrontEnd.Requests.UnixMs;
         var latencies = new SortedDictionary<string, double>(StringComparer.Ordinal);
-        foreach (string name in names.Where(static name => name != "*")) latencies[name] = 0;
-        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
-        {
-            string name = Encoding.ASCII.GetString(queue.Name);
-            if (names.Contains("*") || names.Contains(name)) latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;
-        }).ConfigureAwait(false);
+        foreach (string name in names.Where(static name => name != "*"))
+            latencies[name] = 0;
+        await QueueNames
+            .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+            {
+                string name = Encoding.ASCII.GetString(queue.Name);
+                if (names.Contains("*") || names.Contains(name))
+                    latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;
+            })
+            .ConfigureAwait(false);
         return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(latencies));
     }
 }

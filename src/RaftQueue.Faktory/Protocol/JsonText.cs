@@ -12,7 +12,8 @@ internal static class JsonText
     /// <exception cref="FaktoryException">The text is not valid JSON or contains invalid Unicode.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> text)
     {
-        if (!Utf8.IsValid(text.Span)) throw new FaktoryException("invalid JSON: not valid UTF-8");
+        if (!Utf8.IsValid(text.Span))
+            throw new FaktoryException("invalid JSON: not valid UTF-8");
         try
         {
             CheckEscapes(text.Span);
@@ -28,7 +29,8 @@ internal static class JsonText
     public static JsonDocument ParseObject(ReadOnlyMemory<byte> text)
     {
         JsonDocument document = Parse(text);
-        if (document.RootElement.ValueKind == JsonValueKind.Object) return document;
+        if (document.RootElement.ValueKind == JsonValueKind.Object)
+            return document;
         document.Dispose();
         throw new FaktoryException("invalid JSON: expected an object");
     }
@@ -45,7 +47,8 @@ internal static class JsonText
         {
             while (reader.Read())
             {
-                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped) reader.GetString();
+                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped)
+                    reader.GetString();
             }
         }
         catch (InvalidOperationException)

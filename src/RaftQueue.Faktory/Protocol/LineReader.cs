@@ -31,14 +31,16 @@ internal sealed class LineReader(PipeReader input)
             if (end is { } found)
             {
                 Line = line.ToArray();
-                if (Line is [.., (byte)'\r']) Line = Line[..^1];
+                if (Line is [.., (byte)'\r'])
+                    Line = Line[..^1];
                 input.AdvanceTo(buffer.GetPosition(1, found));
                 return LineState.Complete;
             }
 
             searched = buffer.Length;
             input.AdvanceTo(buffer.Start, buffer.End);
-            if (read.IsCompleted) return LineState.Ended;
+            if (read.IsCompleted)
+                return LineState.Ended;
         }
     }
 
@@ -53,8 +55,10 @@ internal sealed class LineReader(PipeReader input)
             ReadResult read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
             SequencePosition? end = read.Buffer.PositionOf((byte)'\n');
             input.AdvanceTo(end is { } at ? read.Buffer.GetPosition(1, at) : read.Buffer.End);
-            if (end is not null) return true;
-            if (read.IsCompleted) return false;
+            if (end is not null)
+                return true;
+            if (read.IsCompleted)
+                return false;
         }
     }
 }

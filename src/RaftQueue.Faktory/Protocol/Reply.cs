@@ -17,7 +17,12 @@ internal static class Reply
     public static ReadOnlyMemory<byte> Line(string text) => Encoding.UTF8.GetBytes($"+{text}\r\n");
 
     public static ReadOnlyMemory<byte> Json(ReadOnlySpan<byte> json) =>
-        (byte[])[.. Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"${json.Length}\r\n")), .. json, .. "\r\n"u8];
+        (byte[])
+            [
+                .. Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"${json.Length}\r\n")),
+                .. json,
+                .. "\r\n"u8,
+            ];
 
     public static ReadOnlyMemory<byte> Error(string message)
     {

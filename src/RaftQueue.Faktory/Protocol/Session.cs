@@ -22,11 +22,13 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
 
     public async Task RunAsync()
     {
-        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}")).ConfigureAwait(false);
+        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}"))
+            .ConfigureAwait(false);
         string? error = await HandshakeAsync().ConfigureAwait(false);
         await SendAsync(error is null ? Reply.Ok : Reply.Error(error)).ConfigureAwait(false);
         bool isOpen = error is null;
-        while (isOpen) isOpen = await ProcessNextAsync().ConfigureAwait(false);
+        while (isOpen)
+            isOpen = await ProcessNextAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -39,7 +41,11 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         timeout.CancelAfter(HelloTimeout);
         try
         {
-            if (await _lines.ReadAsync(ShortLineBytes, timeout.Token).ConfigureAwait(false) != LineState.Complete || !_lines.Line.AsSpan().StartsWith("HELLO "u8)) return "the first line must be HELLO";
+            if (
+                await _lines.ReadAsync(ShortLineBytes, timeout.Token).ConfigureAwait(false) != LineState.Complete
+                || !_lines.Line.AsSpan().StartsWith("HELLO "u8)
+            )
+                return "the first line must be HELLO";
         }
         catch (OperationCanceledException) when (!frontEnd.Stopping.IsCancellationRequested)
         {
@@ -49,7 +55,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         try
         {
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
-            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "") == false) return "Invalid password";
+            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "") == false)
+                return "Invalid password";
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }
@@ -63,13 +70,18 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     private async Task<bool> ProcessNextAsync()
     {
         LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping).ConfigureAwait(false);
-        if (state == LineState.Ended) return false;
+        if (state == LineState.Ended)
+            return false;
         client.Begin();
         try
         {
             frontEnd.CountCommand();
             int space = Array.IndexOf(_lines.Line, (byte)' ');
-            string verb = Encoding.ASCII.GetString(_lines.Line, 0, Math.Min(space < 0 ? _lines.Line.Length : space, MaxVerbCharacters));
+            string verb = Encoding.ASCII.GetString(
+                _lines.Line,
+                0,
+                Math.Min(space < 0 ? _lines.Line.Length : space, MaxVerbCharacters)
+            );
             ReadOnlyMemory<byte> response = await ExecuteAsync(verb, isLong: state == LineState.TooLong).ConfigureAwait(false);
             await SendAsync(response).ConfigureAwait(false);
             return verb != "END";
@@ -88,11 +100,21 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             Command? command = Command.Find(verb);
             bool mayBegin = command is null or { IsNewWork: false } || client.MayBeginWork();
             int maxBytes = command?.MaxBytes(frontEnd.Limits) ?? 0;
-            using IDisposable? reservation = isLong && command is not null ? await client.ReserveBufferAsync(maxBytes, isFinishing: !command.IsNewWork).ConfigureAwait(false) : null;
+            using IDisposable? reservation =
+                isLong && command is not null
+                    ? await client.ReserveBufferAsync(maxBytes, isFinishing: !command.IsNewWork).ConfigureAwait(false)
+                    : null;
             bool isRead = !isLong || await ReadLongAsync(reservation is null ? 0 : maxBytes).ConfigureAwait(false);
-            if (command is null) throw new FaktoryException($"Unknown command {verb}");
-            if (!mayBegin) throw new FaktoryException("connection limit reached; retry later or connect to another node");
-            if (!isRead) throw new FaktoryException(reservation is null ? "too many large commands are in progress; retry later" : $"the line is too long; the limit is {maxBytes} bytes");
+            if (command is null)
+                throw new FaktoryException($"Unknown command {verb}");
+            if (!mayBegin)
+                throw new FaktoryException("connection limit reached; retry later or connect to another node");
+            if (!isRead)
+                throw new FaktoryException(
+                    reservation is null
+                        ? "too many large commands are in progress; retry later"
+                        : $"the line is too long; the limit is {maxBytes} bytes"
+                );
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
             return await command.RunAsync(new CommandContext(frontEnd, _worker, arguments, client.Closed)).ConfigureAwait(false);
         }
@@ -111,8 +133,10 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         timeout.CancelAfter(LineTimeout);
         try
         {
-            bool isComplete = maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token).ConfigureAwait(false) == LineState.Complete;
-            if (!isComplete) await _lines.SkipAsync(timeout.Token).ConfigureAwait(false);
+            bool isComplete =
+                maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token).ConfigureAwait(false) == LineState.Complete;
+            if (!isComplete)
+                await _lines.SkipAsync(timeout.Token).ConfigureAwait(false);
             // Parsing a long line is slow, and must not block the other connections on this thread.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             return isComplete;
@@ -129,7 +153,9 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     private async ValueTask SendAsync(ReadOnlyMemory<byte> response)
     {
         ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(response);
-        if (sent.IsCompletedSuccessfully) sent.GetAwaiter().GetResult();
-        else await sent.AsTask().WaitAsync(LineTimeout).ConfigureAwait(false);
+        if (sent.IsCompletedSuccessfully)
+            sent.GetAwaiter().GetResult();
+        else
+            await sent.AsTask().WaitAsync(LineTimeout).ConfigureAwait(false);
     }
 }

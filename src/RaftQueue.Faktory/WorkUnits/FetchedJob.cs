@@ -36,17 +36,23 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             json.WriteString("jobtype", type.IsEmpty ? job.Queue : type); // Workers dispatch on this field.
             WriteArguments(json, job);
             var written = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
-            if (job.Attempt > 1) written.Add("failure");
+            if (job.Attempt > 1)
+                written.Add("failure");
             foreach (JsonProperty field in fields?.RootElement.EnumerateObject() ?? default)
             {
-                if (written.Add(field.Name)) field.WriteTo(json);
+                if (written.Add(field.Name))
+                    field.WriteTo(json);
             }
 
-            if (!written.Contains("created_at")) json.WriteString("created_at", TimeOf(job.CreatedAtMs));
-            if (!written.Contains("retry")) json.WriteNumber("retry", job.MaxAttempts - 1);
-            if (!written.Contains("reserve_for")) json.WriteNumber("reserve_for", Reservation.DefaultMs / 1000);
+            if (!written.Contains("created_at"))
+                json.WriteString("created_at", TimeOf(job.CreatedAtMs));
+            if (!written.Contains("retry"))
+                json.WriteNumber("retry", job.MaxAttempts - 1);
+            if (!written.Contains("reserve_for"))
+                json.WriteNumber("reserve_for", Reservation.DefaultMs / 1000);
             json.WriteString("enqueued_at", TimeOf(Math.Max(job.RunAtMs, job.CreatedAtMs)));
-            if (job.Attempt > 1) WriteFailure(json, job);
+            if (job.Attempt > 1)
+                WriteFailure(json, job);
             json.WriteEndObject();
         }
 
@@ -58,11 +64,16 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
     {
         json.WritePropertyName("args");
         bool isArray = job.PayloadKind == PayloadKind.Json && job.Payload is [(byte)'[', ..];
-        if (!isArray) json.WriteStartArray();
-        if (job.PayloadKind == PayloadKind.Bytes) json.WriteBase64StringValue(job.Payload);
-        else if (job.Payload.IsEmpty) json.WriteNullValue();
-        else json.WriteRawValue(ToSingleLine(job.Payload), skipInputValidation: true);
-        if (!isArray) json.WriteEndArray();
+        if (!isArray)
+            json.WriteStartArray();
+        if (job.PayloadKind == PayloadKind.Bytes)
+            json.WriteBase64StringValue(job.Payload);
+        else if (job.Payload.IsEmpty)
+            json.WriteNullValue();
+        else
+            json.WriteRawValue(ToSingleLine(job.Payload), skipInputValidation: true);
+        if (!isArray)
+            json.WriteEndArray();
     }
 
     /// <summary>
@@ -70,7 +81,8 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
     /// </summary>
     private static ReadOnlySpan<byte> ToSingleLine(ReadOnlySpan<byte> json)
     {
-        if (!json.ContainsAny(LineEnds)) return json;
+        if (!json.ContainsAny(LineEnds))
+            return json;
         byte[] line = json.ToArray();
         line.AsSpan().ReplaceAny(LineEnds, (byte)' ');
         return line;
@@ -84,7 +96,8 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         json.WriteNumber("remaining", job.MaxAttempts - job.Attempt + 1);
         MessagePackReader attempts = job.Attempts;
         long failedAtMs = job.CreatedAtMs;
-        for (int i = 0; i < job.AttemptCount && AttemptView.TryRead(ref attempts, out AttemptView attempt); i++) failedAtMs = attempt.EndedAtMs ?? failedAtMs;
+        for (int i = 0; i < job.AttemptCount && AttemptView.TryRead(ref attempts, out AttemptView attempt); i++)
+            failedAtMs = attempt.EndedAtMs ?? failedAtMs;
         json.WriteString("failed_at", TimeOf(failedAtMs));
         json.WriteString("message", job.Error);
         json.WriteEndObject();

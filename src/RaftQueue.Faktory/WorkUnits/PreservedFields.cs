@@ -28,13 +28,15 @@ internal static class PreservedFields
             json.WriteStartObject();
             foreach (JsonProperty field in job.EnumerateObject())
             {
-                if (field.Name is not ("queue" or "jobtype" or "args") && !IsAbsent(field.Value)) field.WriteTo(json);
+                if (field.Name is not ("queue" or "jobtype" or "args") && !IsAbsent(field.Value))
+                    field.WriteTo(json);
             }
 
             json.WriteEndObject();
         }
 
-        if (buffer.Length > MaxBytes) throw new FaktoryException($"the job has {buffer.Length} bytes excluding its args; the limit is {MaxBytes}");
+        if (buffer.Length > MaxBytes)
+            throw new FaktoryException($"the job has {buffer.Length} bytes excluding its args; the limit is {MaxBytes}");
         return buffer.WrittenSpan.ToArray();
     }
 
@@ -43,10 +45,16 @@ internal static class PreservedFields
     {
         ReadOnlySpan<byte> headers = JobContent.Find(content, ContentField.Headers);
         var reader = new MessagePackReader(headers);
-        if (headers.IsEmpty || !reader.TryReadMapHeader(out int count)) return null;
-        for (int i = 0; i < count && reader.TryReadString(out ReadOnlySpan<byte> name) && reader.TryReadString(out ReadOnlySpan<byte> value); i++)
+        if (headers.IsEmpty || !reader.TryReadMapHeader(out int count))
+            return null;
+        for (
+            int i = 0;
+            i < count && reader.TryReadString(out ReadOnlySpan<byte> name) && reader.TryReadString(out ReadOnlySpan<byte> value);
+            i++
+        )
         {
-            if (name.SequenceEqual(Encoding.ASCII.GetBytes(Header))) return Parse(value.ToArray());
+            if (name.SequenceEqual(Encoding.ASCII.GetBytes(Header)))
+                return Parse(value.ToArray());
         }
 
         return null;
@@ -56,7 +64,8 @@ internal static class PreservedFields
     public static string JidOf(JsonDocument? fields, JobId id) => fields?.RootElement.Text("jid") ?? id.ToString();
 
     /// <summary>As in Faktory, empty fields are omitted because some workers cannot parse them.</summary>
-    private static bool IsAbsent(JsonElement value) => value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.String && value.ValueEquals(""));
+    private static bool IsAbsent(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.String && value.ValueEquals(""));
 
     private static JsonDocument? Parse(byte[] json)
     {

@@ -16,7 +16,12 @@ internal sealed class PushedJob
     private const int MaxRetries = 999_999;
 
     /// <summary>As in Faktory, 25 retries span three weeks, so that an outage of several days loses no jobs.</summary>
-    private static readonly RetryPolicy Backoff = new(BackoffKind.Exponential, BaseMs: 15_000, MaxMs: 40 * 3_600_000, JitterPpm: 200_000);
+    private static readonly RetryPolicy Backoff = new(
+        BackoffKind.Exponential,
+        BaseMs: 15_000,
+        MaxMs: 40 * 3_600_000,
+        JitterPpm: 200_000
+    );
 
     private readonly string _type;
     private readonly byte[] _arguments;
@@ -27,17 +32,26 @@ internal sealed class PushedJob
 
     private PushedJob(JsonElement job, FaktoryLimits limits)
     {
-        Jid = job.Text("jid") is { Length: >= MinJidCharacters } jid ? jid : throw new FaktoryException($"jobs must have a jid of {MinJidCharacters} characters or more");
-        _type = job.Text("jobtype") is { Length: > 0 and <= MaxTypeCharacters } type ? type : throw new FaktoryException($"jobs must have a jobtype of 1 to {MaxTypeCharacters} characters");
-        if (!job.TryGetProperty("args", out JsonElement arguments) || arguments.ValueKind != JsonValueKind.Array) throw new FaktoryException("jobs must have an args array");
+        Jid = job.Text("jid") is { Length: >= MinJidCharacters } jid
+            ? jid
+            : throw new FaktoryException($"jobs must have a jid of {MinJidCharacters} characters or more");
+        _type = job.Text("jobtype") is { Length: > 0 and <= MaxTypeCharacters } type
+            ? type
+            : throw new FaktoryException($"jobs must have a jobtype of 1 to {MaxTypeCharacters} characters");
+        if (!job.TryGetProperty("args", out JsonElement arguments) || arguments.ValueKind != JsonValueKind.Array)
+            throw new FaktoryException("jobs must have an args array");
         _arguments = Encoding.UTF8.GetBytes(arguments.GetRawText());
-        if (_arguments.Length > limits.ArgumentBytes) throw new FaktoryException($"the args have {_arguments.Length} bytes; the limit is {limits.ArgumentBytes}");
+        if (_arguments.Length > limits.ArgumentBytes)
+            throw new FaktoryException($"the args have {_arguments.Length} bytes; the limit is {limits.ArgumentBytes}");
         _preservedFields = PreservedFields.Of(job);
         Queue = QueueNames.Validate(job.Text("queue") is { Length: > 0 } queue ? queue : QueueNames.Default);
         _runAtMs = ReadTime(job);
-        _priority = Number(job, "priority") is >= 1 and <= JobLimits.MaxPriority and var priority ? (int)priority : DefaultPriority;
+        _priority = Number(job, "priority") is >= 1 and <= JobLimits.MaxPriority and var priority
+            ? (int)priority
+            : DefaultPriority;
         _retries = (int)Math.Clamp(Number(job, "retry") ?? DefaultRetries, -1, MaxRetries);
-        if (Number(job, "reserve_for") > Reservation.MaxSeconds) throw new FaktoryException("jobs cannot be reserved for more than one day");
+        if (Number(job, "reserve_for") > Reservation.MaxSeconds)
+            throw new FaktoryException("jobs cannot be reserved for more than one day");
     }
 
     public string Jid { get; }
@@ -46,7 +60,9 @@ internal sealed class PushedJob
 
     /// <exception cref="FaktoryException">The job is invalid.</exception>
     public static PushedJob Read(JsonElement job, FaktoryLimits limits) =>
-        job.ValueKind == JsonValueKind.Object ? new PushedJob(job, limits) : throw new FaktoryException("a job must be a JSON object");
+        job.ValueKind == JsonValueKind.Object
+            ? new PushedJob(job, limits)
+            : throw new FaktoryException("a job must be a JSON object");
 
     /// <summary>Writes the equivalent RaftQueue job.</summary>
     public void Write(in MessagePackWriter writer)
@@ -75,15 +91,18 @@ internal sealed class PushedJob
     /// <summary>Returns null if the field is missing. An integer may be written as 5.0.</summary>
     private static long? Number(JsonElement job, string name)
     {
-        if (!job.TryGetProperty(name, out JsonElement value) || value.ValueKind == JsonValueKind.Null) return null;
-        return value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out double number) && Math.Abs(number) < long.MaxValue
+        if (!job.TryGetProperty(name, out JsonElement value) || value.ValueKind == JsonValueKind.Null)
+            return null;
+        return
+            value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out double number) && Math.Abs(number) < long.MaxValue
             ? (long)number
             : throw new FaktoryException($"{name} must be a number");
     }
 
     private static long? ReadTime(JsonElement job)
     {
-        if (job.Text("at") is not { Length: > 0 } text) return null;
+        if (job.Text("at") is not { Length: > 0 } text)
+            return null;
         // A timestamp without an offset is ambiguous.
         return job.GetProperty("at").TryGetDateTime(out DateTime at) && at.Kind != DateTimeKind.Unspecified
             ? Math.Clamp(new DateTimeOffset(at.ToUniversalTime()).ToUnixTimeMilliseconds(), 0, JobLimits.MaxTimeMs)

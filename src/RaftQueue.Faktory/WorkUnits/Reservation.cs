@@ -15,7 +15,9 @@ internal static class Reservation
     private const long MinSeconds = 60;
 
     public static long OfMs(JsonDocument? fields) =>
-        fields?.RootElement.TryGetProperty("reserve_for", out JsonElement seconds) == true && seconds.ValueKind == JsonValueKind.Number && seconds.GetDouble() is > 0 and var given
+        fields?.RootElement.TryGetProperty("reserve_for", out JsonElement seconds) == true
+        && seconds.ValueKind == JsonValueKind.Number
+        && seconds.GetDouble() is > 0 and var given
             ? 1000 * (long)Math.Clamp(given, MinSeconds, MaxSeconds)
             : DefaultMs;
 }

@@ -9,19 +9,34 @@ namespace RaftQueue.Import.Sources;
 internal sealed class BullMq(IDatabase redis) : Source(redis)
 {
     private const string Prefix = "bull:";
+
     // The low bits of a delayed job's score order it within a millisecond.
     private const double ScoresPerMillisecond = 4096;
-    private static readonly string[] KnownRepeatOptions = ["pattern", "cron", "tz", "every", "count", "offset", "key", "jobId", "immediately"];
+    private static readonly string[] KnownRepeatOptions =
+    [
+        "pattern",
+        "cron",
+        "tz",
+        "every",
+        "count",
+        "offset",
+        "key",
+        "jobId",
+        "immediately",
+    ];
 
     public override async Task<string?> FindWorkerAsync()
     {
         string[] queues = [.. await QueuesAsync().ConfigureAwait(false)];
-        long[] active = await Task.WhenAll(queues.Select(queue => Redis.ListLengthAsync($"{Prefix}{queue}:active"))).ConfigureAwait(false);
+        long[] active = await Task.WhenAll(queues.Select(queue => Redis.ListLengthAsync($"{Prefix}{queue}:active")))
+            .ConfigureAwait(false);
         int found = Array.FindIndex(active, static length => length > 0);
         if (found < 0)
         {
             string[] clients = await ClientsAsync().ConfigureAwait(false);
-            found = Array.FindIndex(queues, queue => clients.Any(client => IsWorker(client, Prefix + Convert.ToBase64String(Encoding.UTF8.GetBytes(queue)))));
+            found = Array.FindIndex(queues, queue =>
+                clients.Any(client => IsWorker(client, Prefix + Convert.ToBase64String(Encoding.UTF8.GetBytes(queue))))
+            );
         }
 
         return found < 0 ? null : $"a worker of the queue {queues[found]}";
@@ -35,8 +50,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
             string key = Prefix + queue;
             // This key counts the jobs that have a priority.
             bool hasPriorities = await Redis.KeyExistsAsync(key + ":pc").ConfigureAwait(false);
-            collections.AddRange(
-            [
+            collections.AddRange([
                 new RedisCollection(key + ":active", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
                 new RedisCollection(key + ":wait", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
                 new RedisCollection(key + ":paused", JobKind.Waiting, ReadEnd.Right, queue, hasPriorities),
@@ -52,13 +66,15 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
 
     public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
-        Dictionary<string, RedisValue>[] jobs = await HashesAsync(entries.Select(entry => KeyOf(collection, entry))).ConfigureAwait(false);
+        Dictionary<string, RedisValue>[] jobs = await HashesAsync(entries.Select(entry => KeyOf(collection, entry)))
+            .ConfigureAwait(false);
         return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i]))];
     }
 
     public override void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
-        if (found.Schedule is null) return;
+        if (found.Schedule is null)
+            return;
         _ = transaction.SortedSetRemoveAsync($"{Prefix}{collection.Queue}:repeat", found.Id);
     }
 
@@ -66,37 +82,57 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
     /// Converts a job. <paramref name="entry"/> holds its id, and <paramref name="job"/> is its hash, which is empty if the job
     /// no longer exists.
     /// </summary>
-    public static SourceJob Read(RedisCollection collection, Entry entry, Dictionary<string, RedisValue> job) => Read(collection, entry, entry.Value.ToString(), () =>
-    {
-        string id = entry.Value.ToString();
-        string key = KeyOf(collection, entry);
-        bool isRetry = collection.Kind == JobKind.Scheduled && AttemptsMade(job) > 0;
-        var found = new SourceJob(entry, collection.Queue!, id) { Kind = isRetry ? JobKind.Retrying : collection.Kind, Keys = [key, key + ":logs", .. DeduplicationKeys(collection, job)] };
-        if (job.Count == 0) return found;
-        if (job.ContainsKey("parentKey") || collection.Key.EndsWith(":waiting-children", StringComparison.Ordinal)) return found with { SkipReason = "is part of a flow" };
-        JsonElement options = Parse(job.TryGetValue("opts", out RedisValue text) ? text.ToString() : "{}");
-        var converted = new NewJob
+    public static SourceJob Read(RedisCollection collection, Entry entry, Dictionary<string, RedisValue> job) =>
+        Read(collection, entry, entry.Value.ToString(), () =>
         {
-            Type = TypeOf(TextOf(job, "name")),
-            Payload = JsonText.Parse(TextOf(job, "data")),
-            Priority = PriorityOf(collection, NumberOf(job, "priority")),
-            MaxAttempts = Math.Max(1, (NumberOf(options, "attempts") ?? 1) - (collection.Kind == JobKind.Dead ? 0 : AttemptsMade(job))),
-            Retry = RetryOf(options),
-        };
-        if (id.StartsWith("repeat:", StringComparison.Ordinal) && options.TryGetProperty("repeat", out JsonElement repeat)) return ReadSchedule(found, converted, repeat, job);
-        return found with
-        {
-            Job = converted with
+            string id = entry.Value.ToString();
+            string key = KeyOf(collection, entry);
+            bool isRetry = collection.Kind == JobKind.Scheduled && AttemptsMade(job) > 0;
+            var found = new SourceJob(entry, collection.Queue!, id)
             {
-                RunAt = collection.Kind == JobKind.Scheduled ? TimeOf(entry.Score / ScoresPerMillisecond / 1000) : null,
-                Headers = SourceMetadata.Header("bullmq", id, job, "data", "name", "stacktrace", "failedReason", "returnvalue"),
-                State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
-                Error = collection.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
-                // Ids are sequential and restart when a queue is recreated, so the key includes the timestamp.
-                Unique = SourceJob.UniqueBy("bullmq", collection.Queue!, id, TextOf(job, "timestamp")),
-            },
-        };
-    });
+                Kind = isRetry ? JobKind.Retrying : collection.Kind,
+                Keys = [key, key + ":logs", .. DeduplicationKeys(collection, job)],
+            };
+            if (job.Count == 0)
+                return found;
+            if (job.ContainsKey("parentKey") || collection.Key.EndsWith(":waiting-children", StringComparison.Ordinal))
+                return found with { SkipReason = "is part of a flow" };
+            JsonElement options = Parse(job.TryGetValue("opts", out RedisValue text) ? text.ToString() : "{}");
+            var converted = new NewJob
+            {
+                Type = TypeOf(TextOf(job, "name")),
+                Payload = JsonText.Parse(TextOf(job, "data")),
+                Priority = PriorityOf(collection, NumberOf(job, "priority")),
+                MaxAttempts = Math.Max(
+                    1,
+                    (NumberOf(options, "attempts") ?? 1) - (collection.Kind == JobKind.Dead ? 0 : AttemptsMade(job))
+                ),
+                Retry = RetryOf(options),
+            };
+            if (id.StartsWith("repeat:", StringComparison.Ordinal) && options.TryGetProperty("repeat", out JsonElement repeat))
+                return ReadSchedule(found, converted, repeat, job);
+            return found with
+            {
+                Job = converted with
+                {
+                    RunAt = collection.Kind == JobKind.Scheduled ? TimeOf(entry.Score / ScoresPerMillisecond / 1000) : null,
+                    Headers = SourceMetadata.Header(
+                        "bullmq",
+                        id,
+                        job,
+                        "data",
+                        "name",
+                        "stacktrace",
+                        "failedReason",
+                        "returnvalue"
+                    ),
+                    State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
+                    Error = collection.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
+                    // Ids are sequential and restart when a queue is recreated, so the key includes the timestamp.
+                    Unique = SourceJob.UniqueBy("bullmq", collection.Queue!, id, TextOf(job, "timestamp")),
+                },
+            };
+        });
 
     /// <summary>BullMQ always stores the next job of a schedule, so the schedule is reconstructed from that job.</summary>
     private static SourceJob ReadSchedule(SourceJob next, NewJob job, JsonElement repeat, Dictionary<string, RedisValue> hash)
@@ -112,7 +148,9 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
             {
                 Cron = TextOf(repeat, "pattern") ?? TextOf(repeat, "cron"),
                 TimeZone = TextOf(repeat, "tz"),
-                Every = repeat.TryGetProperty("every", out JsonElement every) ? TimeSpan.FromMilliseconds(every.GetDouble()) : null,
+                Every = repeat.TryGetProperty("every", out JsonElement every)
+                    ? TimeSpan.FromMilliseconds(every.GetDouble())
+                    : null,
                 Job = job,
             },
         };
@@ -126,7 +164,12 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
 
     private static RetryOptions? RetryOf(JsonElement options)
     {
-        if (!options.TryGetProperty("backoff", out JsonElement backoff) || backoff.ValueKind != JsonValueKind.Object || NumberOf(backoff, "delay") is not { } delay) return null;
+        if (
+            !options.TryGetProperty("backoff", out JsonElement backoff)
+            || backoff.ValueKind != JsonValueKind.Object
+            || NumberOf(backoff, "delay") is not { } delay
+        )
+            return null;
         return TextOf(backoff, "type") switch
         {
             "fixed" => new RetryOptions { Backoff = Backoff.Fixed, Base = TimeSpan.FromMilliseconds(delay) },
@@ -136,18 +179,25 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
     }
 
     /// <summary>Versions before 5 use a different field name.</summary>
-    private static int AttemptsMade(Dictionary<string, RedisValue> job) => NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
+    private static int AttemptsMade(Dictionary<string, RedisValue> job) =>
+        NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
 
     private static string KeyOf(RedisCollection collection, Entry entry) => $"{Prefix}{collection.Queue}:{entry.Value}";
 
     /// <summary>Workers name their connections after their queue, optionally followed by their own name.</summary>
-    private static bool IsWorker(string client, string queue) => client == queue || client.StartsWith(queue + ":w:", StringComparison.Ordinal);
+    private static bool IsWorker(string client, string queue) =>
+        client == queue || client.StartsWith(queue + ":w:", StringComparison.Ordinal);
 
     private async Task<string[]> ClientsAsync()
     {
         try
         {
-            return [.. (await Server.ClientListAsync().ConfigureAwait(false)).Where(client => client.Database == Redis.Database).Select(static client => client.Name ?? "")];
+            return
+            [
+                .. (await Server.ClientListAsync().ConfigureAwait(false))
+                    .Where(client => client.Database == Redis.Database)
+                    .Select(static client => client.Name ?? ""),
+            ];
         }
         catch (RedisServerException)
         {
@@ -155,5 +205,6 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         }
     }
 
-    private async Task<IEnumerable<string>> QueuesAsync() => (await KeysAsync(Prefix + "*:meta").ConfigureAwait(false)).Select(static key => key[Prefix.Length..^":meta".Length]);
+    private async Task<IEnumerable<string>> QueuesAsync() =>
+        (await KeysAsync(Prefix + "*:meta").ConfigureAwait(false)).Select(static key => key[Prefix.Length..^":meta".Length]);
 }

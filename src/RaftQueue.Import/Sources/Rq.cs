@@ -18,7 +18,8 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
     {
         foreach (string worker in await MembersAsync("rq:workers").ConfigureAwait(false))
         {
-            if (await Redis.KeyExistsAsync(worker).ConfigureAwait(false)) return $"the worker {worker}";
+            if (await Redis.KeyExistsAsync(worker).ConfigureAwait(false))
+                return $"the worker {worker}";
         }
 
         return null;
@@ -26,7 +27,10 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
 
     public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
-        string[] queues = [.. (await MembersAsync("rq:queues").ConfigureAwait(false)).Select(static key => key[QueuePrefix.Length..])];
+        string[] queues =
+        [
+            .. (await MembersAsync("rq:queues").ConfigureAwait(false)).Select(static key => key[QueuePrefix.Length..]),
+        ];
         return
         [
             .. queues.Select(static queue => new RedisCollection("rq:wip:" + queue, JobKind.Waiting, Queue: queue)),
@@ -41,9 +45,12 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
     {
         string[] keys = [.. entries.Select(static entry => "rq:job:" + entry.Value)];
         Dictionary<string, RedisValue>[] jobs = await HashesAsync(keys).ConfigureAwait(false);
-        long[] dependents = await Task.WhenAll(keys.Select(key => Redis.SetLengthAsync(key + ":dependents"))).ConfigureAwait(false);
+        long[] dependents = await Task.WhenAll(keys.Select(key => Redis.SetLengthAsync(key + ":dependents")))
+            .ConfigureAwait(false);
         string?[] errors = new string?[keys.Length];
-        if (collection.Kind == JobKind.Dead) errors = await Task.WhenAll(entries.Select((entry, i) => ErrorAsync(entry.Value.ToString(), jobs[i]))).ConfigureAwait(false);
+        if (collection.Kind == JobKind.Dead)
+            errors = await Task.WhenAll(entries.Select((entry, i) => ErrorAsync(entry.Value.ToString(), jobs[i])))
+                .ConfigureAwait(false);
         return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i]))];
     }
 
@@ -53,15 +60,26 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
     /// <param name="job">The job's hash, which is empty if the job has expired.</param>
     /// <param name="hasDependents">Whether other jobs depend on it.</param>
     /// <param name="error">The error of a dead job.</param>
-    public static SourceJob Read(RedisCollection collection, Entry entry, Dictionary<string, RedisValue> job, bool hasDependents, string? error) =>
-        Read(collection, entry, entry.Value.ToString(), () =>
+    public static SourceJob Read(
+        RedisCollection collection,
+        Entry entry,
+        Dictionary<string, RedisValue> job,
+        bool hasDependents,
+        string? error
+    ) => Read(collection, entry, entry.Value.ToString(), () =>
         {
             string id = entry.Value.ToString();
             bool isRetry = collection.Kind == JobKind.Scheduled && TextOf(job, "started_at").Length > 0;
-            var found = new SourceJob(entry, collection.Queue!, id) { Kind = isRetry ? JobKind.Retrying : collection.Kind, Keys = ["rq:job:" + id] };
-            if (job.Count == 0) return found;
+            var found = new SourceJob(entry, collection.Queue!, id)
+            {
+                Kind = isRetry ? JobKind.Retrying : collection.Kind,
+                Keys = ["rq:job:" + id],
+            };
+            if (job.Count == 0)
+                return found;
             bool waits = TextOf(job, "dependency_id").Length > 0 || TextOf(job, "dependency_ids").Length > "[]".Length;
-            if (waits || hasDependents) return found with { SkipReason = "is part of a flow" };
+            if (waits || hasDependents)
+                return found with { SkipReason = "is part of a flow" };
             return found with
             {
                 Job = new NewJob
@@ -76,7 +94,13 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
                     State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = error,
                     // Applications may reuse an id for successive jobs, so the key includes the timestamps.
-                    Unique = SourceJob.UniqueBy("rq", collection.Queue!, id, TextOf(job, "created_at"), TextOf(job, "enqueued_at")),
+                    Unique = SourceJob.UniqueBy(
+                        "rq",
+                        collection.Queue!,
+                        id,
+                        TextOf(job, "created_at"),
+                        TextOf(job, "enqueued_at")
+                    ),
                 },
             };
         });
@@ -89,8 +113,11 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         byte[]? compressed = (byte[]?)job.GetValueOrDefault("exc_info");
         if (compressed is null)
         {
-            StreamEntry[] results = await Redis.StreamRangeAsync("rq:results:" + id, count: 1, messageOrder: Order.Descending).ConfigureAwait(false);
-            if (results.Length == 0 || results[0]["exc_string"] is not { HasValue: true } text) return null;
+            StreamEntry[] results = await Redis
+                .StreamRangeAsync("rq:results:" + id, count: 1, messageOrder: Order.Descending)
+                .ConfigureAwait(false);
+            if (results.Length == 0 || results[0]["exc_string"] is not { HasValue: true } text)
+                return null;
             compressed = Convert.FromBase64String(text.ToString());
         }
 

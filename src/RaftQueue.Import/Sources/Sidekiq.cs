@@ -16,50 +16,59 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
     {
         foreach (string process in await MembersAsync("processes").ConfigureAwait(false))
         {
-            if (await Redis.KeyExistsAsync(process).ConfigureAwait(false)) return $"the process {process}";
+            if (await Redis.KeyExistsAsync(process).ConfigureAwait(false))
+                return $"the process {process}";
         }
 
         return null;
     }
 
     public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
-    [
-        .. (await MembersAsync("queues").ConfigureAwait(false)).Select(static queue => new RedisCollection("queue:" + queue, JobKind.Waiting, ReadEnd.Right, queue)),
-        new RedisCollection("schedule", JobKind.Scheduled),
-        new RedisCollection("retry", JobKind.Retrying),
-        new RedisCollection("dead", JobKind.Dead),
-    ];
+        [
+            .. (await MembersAsync("queues").ConfigureAwait(false)).Select(static queue => new RedisCollection(
+                "queue:" + queue,
+                JobKind.Waiting,
+                ReadEnd.Right,
+                queue
+            )),
+            new RedisCollection("schedule", JobKind.Scheduled),
+            new RedisCollection("retry", JobKind.Retrying),
+            new RedisCollection("dead", JobKind.Dead),
+        ];
 
     public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
         Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
 
     public static SourceJob Read(RedisCollection collection, Entry entry) => Read(collection, entry, id: null, () =>
-    {
-        JsonElement job = Parse(entry.Value.ToString());
-        string queue = collection.Queue ?? job.GetProperty("queue").GetString()!;
-        string id = job.GetProperty("jid").GetString()!;
-        bool isDead = collection.Kind == JobKind.Dead;
-        return new SourceJob(entry, queue, id)
         {
-            Kind = collection.Kind,
-            Job = new NewJob
+            JsonElement job = Parse(entry.Value.ToString());
+            string queue = collection.Queue ?? job.GetProperty("queue").GetString()!;
+            string id = job.GetProperty("jid").GetString()!;
+            bool isDead = collection.Kind == JobKind.Dead;
+            return new SourceJob(entry, queue, id)
             {
-                Type = TypeOf(TextOf(job, "wrapped") ?? job.GetProperty("class").GetString()!),
-                Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
-                RunAt = collection.Kind is JobKind.Scheduled or JobKind.Retrying ? TimeOf(entry.Score) : null,
-                MaxAttempts = AttemptsOf(job, isDead),
-                Headers = SourceMetadata.Header("sidekiq", job, "class", "wrapped", "args", "queue"),
-                State = isDead ? JobState.Dead : null,
-                Error = isDead ? $"{TextOf(job, "error_class")}: {TextOf(job, "error_message")}" : null,
-                Unique = SourceJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),
-            },
-        };
-    });
+                Kind = collection.Kind,
+                Job = new NewJob
+                {
+                    Type = TypeOf(TextOf(job, "wrapped") ?? job.GetProperty("class").GetString()!),
+                    Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
+                    RunAt = collection.Kind is JobKind.Scheduled or JobKind.Retrying ? TimeOf(entry.Score) : null,
+                    MaxAttempts = AttemptsOf(job, isDead),
+                    Headers = SourceMetadata.Header("sidekiq", job, "class", "wrapped", "args", "queue"),
+                    State = isDead ? JobState.Dead : null,
+                    Error = isDead ? $"{TextOf(job, "error_class")}: {TextOf(job, "error_message")}" : null,
+                    Unique = SourceJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),
+                },
+            };
+        });
 
     /// <summary>Returns the remaining attempts. A dead job gets all its attempts back, in case it is retried manually.</summary>
     private static int AttemptsOf(JsonElement job, bool isDead)
     {
-        int retries = job.TryGetProperty("retry", out JsonElement retry) && retry.ValueKind == JsonValueKind.False ? 0 : NumberOf(job, "retry") ?? DefaultRetries;
+        int retries =
+            job.TryGetProperty("retry", out JsonElement retry) && retry.ValueKind == JsonValueKind.False
+                ? 0
+                : NumberOf(job, "retry") ?? DefaultRetries;
         int done = isDead ? 0 : NumberOf(job, "retry_count") + 1 ?? 0; // retry_count is 0 after the first failure.
         return Math.Max(1, retries + 1 - done);
     }
@@ -68,8 +77,15 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
     private static string? RailsId(JsonElement job)
     {
         JsonElement args = job.GetProperty("args");
-        bool isActiveJob = job.TryGetProperty("wrapped", out _) && args.ValueKind == JsonValueKind.Array && args.GetArrayLength() == 1 && args[0].ValueKind == JsonValueKind.Object;
-        if (!isActiveJob) return null;
-        return TextOf(args[0], "job_id") is { } id ? string.Create(CultureInfo.InvariantCulture, $"{id}:{NumberOf(args[0], "executions") ?? 0}") : null;
+        bool isActiveJob =
+            job.TryGetProperty("wrapped", out _)
+            && args.ValueKind == JsonValueKind.Array
+            && args.GetArrayLength() == 1
+            && args[0].ValueKind == JsonValueKind.Object;
+        if (!isActiveJob)
+            return null;
+        return TextOf(args[0], "job_id") is { } id
+            ? string.Create(CultureInfo.InvariantCulture, $"{id}:{NumberOf(args[0], "executions") ?? 0}")
+            : null;
     }
 }

@@ -7,6 +7,7 @@ namespace RaftQueue.Import.Sources;
 internal abstract class Source(IDatabase redis)
 {
     private const int MaxTypeCharacters = 128;
+
     // The server decides whether a payload is nested too deeply.
     private static readonly JsonDocumentOptions DeepJsonOptions = new() { MaxDepth = 1000 };
 
@@ -31,9 +32,7 @@ internal abstract class Source(IDatabase redis)
     public abstract Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries);
 
     /// <summary>Removes any data that belongs to a job other than its entry and <see cref="SourceJob.Keys"/>.</summary>
-    public virtual void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
-    {
-    }
+    public virtual void Remove(ITransaction transaction, RedisCollection collection, SourceJob found) { }
 
     /// <summary>Converts one entry. An entry that cannot be parsed is left in Redis and reported.</summary>
     protected static SourceJob Read(RedisCollection collection, Entry entry, string? id, Func<SourceJob> read)
@@ -42,27 +41,45 @@ internal abstract class Source(IDatabase redis)
         {
             return read();
         }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException or KeyNotFoundException or FormatException or ArgumentException or IndexOutOfRangeException)
+        catch (Exception exception)
+            when (exception
+                    is JsonException
+                        or InvalidOperationException
+                        or KeyNotFoundException
+                        or FormatException
+                        or ArgumentException
+                        or IndexOutOfRangeException
+            )
         {
             string text = id ?? entry.Value.ToString();
-            return new SourceJob(entry, collection.Queue ?? "?", text[..Math.Min(text.Length, 80)]) { SkipReason = "is not understood" };
+            return new SourceJob(entry, collection.Queue ?? "?", text[..Math.Min(text.Length, 80)])
+            {
+                SkipReason = "is not understood",
+            };
         }
     }
 
     protected async Task<IEnumerable<string>> MembersAsync(string set) =>
-        (await redis.SetMembersAsync(set).ConfigureAwait(false)).Select(static member => member.ToString()).Order(StringComparer.Ordinal);
+        (await redis.SetMembersAsync(set).ConfigureAwait(false))
+            .Select(static member => member.ToString())
+            .Order(StringComparer.Ordinal);
 
     /// <summary>Returns the keys that match a pattern. This scans the entire database.</summary>
     protected async Task<IReadOnlyList<string>> KeysAsync(string pattern)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal); // SCAN may return a key more than once.
-        await foreach (RedisKey key in Server.KeysAsync(redis.Database, pattern, pageSize: 1000).ConfigureAwait(false)) keys.Add(key.ToString());
+        await foreach (RedisKey key in Server.KeysAsync(redis.Database, pattern, pageSize: 1000).ConfigureAwait(false))
+            keys.Add(key.ToString());
         return [.. keys.Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Reads the hashes of jobs, for sources whose collections contain only ids.</summary>
     protected async Task<Dictionary<string, RedisValue>[]> HashesAsync(IEnumerable<string> keys) =>
-        [.. (await Task.WhenAll(keys.Select(key => redis.HashGetAllAsync(key))).ConfigureAwait(false)).Select(static hash => hash.ToDictionary(static field => field.Name.ToString(), static field => field.Value, StringComparer.Ordinal))];
+        [
+            .. (await Task.WhenAll(keys.Select(key => redis.HashGetAllAsync(key))).ConfigureAwait(false)).Select(static hash =>
+                hash.ToDictionary(static field => field.Name.ToString(), static field => field.Value, StringComparer.Ordinal)
+            ),
+        ];
 
     protected static JsonElement Parse(string json) => JsonElement.Parse(json, DeepJsonOptions);
 
@@ -70,11 +87,16 @@ internal abstract class Source(IDatabase redis)
         parent.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     protected static int? NumberOf(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out int number) ? number : null;
+        parent.TryGetProperty(name, out JsonElement value)
+        && value.ValueKind == JsonValueKind.Number
+        && value.TryGetInt32(out int number)
+            ? number
+            : null;
 
     protected static string TextOf(Dictionary<string, RedisValue> hash, string name) => hash.GetValueOrDefault(name).ToString();
 
-    protected static int? NumberOf(Dictionary<string, RedisValue> hash, string name) => hash.GetValueOrDefault(name).TryParse(out int number) ? number : null;
+    protected static int? NumberOf(Dictionary<string, RedisValue> hash, string name) =>
+        hash.GetValueOrDefault(name).TryParse(out int number) ? number : null;
 
     protected static string TypeOf(string name) => name[..Math.Min(name.Length, MaxTypeCharacters)];
 
@@ -83,5 +105,6 @@ internal abstract class Source(IDatabase redis)
     /// <summary>
     /// In the source, no priority is the highest and larger numbers are lower. In RaftQueue, larger numbers are higher.
     /// </summary>
-    protected static int? PriorityOf(RedisCollection collection, int? priority) => collection.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;
+    protected static int? PriorityOf(RedisCollection collection, int? priority) =>
+        collection.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;
 }

@@ -46,11 +46,12 @@ public sealed class LeaseParameters
         using var buffer = new PooledBuffer(512);
         CommandEnvelope envelope = Key is null ? default : CreateEnvelope(Key, buffer);
         IReadOnlyList<byte[]> queues = Weights is null ? Queues : selector.Next(Queues, Weights);
-        for (int start = 0; start < queues.Count;)
+        for (int start = 0; start < queues.Count; )
         {
             ShardId shard = QueueName.ShardOf(queues[start], shards);
             int end = start + 1;
-            while (end < queues.Count && QueueName.ShardOf(queues[end], shards) == shard) end++;
+            while (end < queues.Count && QueueName.ShardOf(queues[end], shards) == shard)
+                end++;
             buffer.Clear();
             WriteSegment(new MessagePackWriter(buffer), envelope, queues, start, end, MaxBytes);
             segments.Add(new LeaseSegment(shard, buffer.WrittenSpan.ToArray()));
@@ -65,16 +66,25 @@ public sealed class LeaseParameters
     {
         WriteSegment(new MessagePackWriter(buffer), default, Queues, 0, Queues.Count, maxBytes: 0);
         var writer = new MessagePackWriter(buffer);
-        foreach (int weight in Weights ?? []) writer.WriteInt64(weight);
-        if (FinishKey is not null) buffer.Write(FinishKey.Envelope.BodyHash);
+        foreach (int weight in Weights ?? [])
+            writer.WriteInt64(weight);
+        if (FinishKey is not null)
+            buffer.Write(FinishKey.Envelope.BodyHash);
         return key.WithBody(buffer.WrittenSpan).Envelope;
     }
 
     private void WriteSegment(
-        MessagePackWriter writer, in CommandEnvelope envelope, IReadOnlyList<byte[]> queues, int start, int end, int maxBytes)
+        MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        IReadOnlyList<byte[]> queues,
+        int start,
+        int end,
+        int maxBytes
+    )
     {
         LeaseCommand.WriteStart(writer, envelope, end - start);
-        for (int i = start; i < end; i++) writer.WriteString(queues[i].AsSpan());
+        for (int i = start; i < end; i++)
+            writer.WriteString(queues[i].AsSpan());
         LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes);
     }
 }

@@ -18,7 +18,8 @@ public sealed class LeaseService(Node node)
     public async Task<LeaseOutcome> LeaseAsync(LeaseParameters request, CancellationToken aborted)
     {
         List<LeaseSegment> segments = request.Segments(node.Shards.Count, _selector);
-        if (request.Finish.Count == 0) return new LeaseOutcome(await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false), []);
+        if (request.Finish.Count == 0)
+            return new LeaseOutcome(await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false), []);
 
         // The first lease command is submitted together with the outcomes, so that they share one round trip through the log.
         // Applying the outcomes may make more jobs available, so the request only starts waiting afterwards.
@@ -32,7 +33,8 @@ public sealed class LeaseService(Node node)
         }
 
         var outcome = new LeaseOutcome(leased, finished);
-        if (aborted.IsCancellationRequested && request.Key is null && outcome.IsGrant) node.Revoke(leased.Shard, leased.Result.Span);
+        if (aborted.IsCancellationRequested && request.Key is null && outcome.IsGrant)
+            node.Revoke(leased.Shard, leased.Result.Span);
         return outcome;
     }
 
@@ -43,7 +45,8 @@ public sealed class LeaseService(Node node)
     public async Task<TokenResults> FinishAsync(TokenBatch batch)
     {
         var sent = new List<Task<CommandOutcome>>(1);
-        foreach ((ShardId shard, PooledBuffer command) in batch.Commands()) sent.Add(node.SubmitAsync(shard, batch.Verb, command).AsTask());
+        foreach ((ShardId shard, PooledBuffer command) in batch.Commands())
+            sent.Add(node.SubmitAsync(shard, batch.Verb, command).AsTask());
         return new TokenResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
     }
 }

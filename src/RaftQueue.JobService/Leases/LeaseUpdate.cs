@@ -33,13 +33,30 @@ public ref struct LeaseUpdate
         switch (verb)
         {
             case CommandType.Ack:
-                new AckItem { Lease = lease, Result = Json, FollowUps = FollowUps }.Write(writer);
+                new AckItem
+                {
+                    Lease = lease,
+                    Result = Json,
+                    FollowUps = FollowUps,
+                }.Write(writer);
                 break;
             case CommandType.Nack:
-                new NackItem { Lease = lease, Error = Error, DelayMs = Job.DelayMs, Dead = Dead, FollowUps = FollowUps }.Write(writer);
+                new NackItem
+                {
+                    Lease = lease,
+                    Error = Error,
+                    DelayMs = Job.DelayMs,
+                    Dead = Dead,
+                    FollowUps = FollowUps,
+                }.Write(writer);
                 break;
             case CommandType.Extend:
-                new ExtendItem { Lease = lease, LeaseMs = LeaseMs ?? 0, Progress = Json }.Write(writer);
+                new ExtendItem
+                {
+                    Lease = lease,
+                    LeaseMs = LeaseMs ?? 0,
+                    Progress = Json,
+                }.Write(writer);
                 break;
             case CommandType.Release:
                 new ReleaseItem { Lease = lease, DelayMs = Job.DelayMs }.Write(writer);
@@ -50,15 +67,16 @@ public ref struct LeaseUpdate
         }
     }
 
-    private readonly void WriteReschedule(LeaseReference lease, MessagePackWriter writer) => new RescheduleItem
-    {
-        Lease = lease,
-        DelayMs = Job.DelayMs,
-        RunAtMs = Job.RunAtMs,
-        PayloadKind = HasPayload ? Job.PayloadKind : null,
-        Payload = Job.Payload,
-        ContentType = Job.ContentType,
-        Priority = Job.Priority,
-        FollowUps = FollowUps,
-    }.Write(writer);
+    private readonly void WriteReschedule(LeaseReference lease, MessagePackWriter writer) =>
+        new RescheduleItem
+        {
+            Lease = lease,
+            DelayMs = Job.DelayMs,
+            RunAtMs = Job.RunAtMs,
+            PayloadKind = HasPayload ? Job.PayloadKind : null,
+            Payload = Job.Payload,
+            ContentType = Job.ContentType,
+            Priority = Job.Priority,
+            FollowUps = FollowUps,
+        }.Write(writer);
 }

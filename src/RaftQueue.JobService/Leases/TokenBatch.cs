@@ -38,7 +38,8 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
 
     public void Dispose()
     {
-        foreach (ShardTokens shard in _byShard.Values) shard.Dispose();
+        foreach (ShardTokens shard in _byShard.Values)
+            shard.Dispose();
     }
 
     /// <summary>
@@ -49,7 +50,8 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
 
     private ShardTokens TokensOf(ShardId shard)
     {
-        if (_byShard.TryGetValue(shard.Value, out ShardTokens? tokens)) return tokens;
+        if (_byShard.TryGetValue(shard.Value, out ShardTokens? tokens))
+            return tokens;
         // Usually all tokens belong to one shard.
         tokens = new ShardTokens(key, _byShard.Count == 0 ? expectedBytes : 0);
         _byShard.Add(shard.Value, tokens);

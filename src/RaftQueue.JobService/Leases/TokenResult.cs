@@ -17,4 +17,5 @@ public readonly record struct TokenResult(
     long RemainingMs = 0,
     bool CancelRequested = false,
     IReadOnlyList<string?>? FollowUps = null,
-    int? Refused = null);
+    int? Refused = null
+);

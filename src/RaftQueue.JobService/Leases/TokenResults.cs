@@ -17,10 +17,13 @@ public sealed class TokenResults
         Decided = [.. outcomes.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
         _tokens = new TokenResult[batch.TokenShards.Count];
         Array.Fill(_tokens, new TokenResult(TokenState.LeaseLost));
-        foreach (CommandOutcome outcome in outcomes) Read(batch, outcome);
+        foreach (CommandOutcome outcome in outcomes)
+            Read(batch, outcome);
         CommonFailure = FindCommonFailure(batch, outcomes);
         AreReplayed = outcomes.All(static outcome =>
-            IsConflict(outcome) || (CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Replayed));
+            IsConflict(outcome)
+            || (CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Replayed)
+        );
     }
 
     public CommandType Verb { get; }
@@ -41,25 +44,31 @@ public sealed class TokenResults
 
     private static CommandOutcome? FindCommonFailure(TokenBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {
-        if (outcomes.Count == 0) return null;
-        if (outcomes.All(static outcome => IsConflict(outcome))) return outcomes[0];
-        if (batch.TokenShards.Any(static shard => shard is null)) return null;
+        if (outcomes.Count == 0)
+            return null;
+        if (outcomes.All(static outcome => IsConflict(outcome)))
+            return outcomes[0];
+        if (batch.TokenShards.Any(static shard => shard is null))
+            return null;
         TokenState? state = CommonState(outcomes[0]);
-        return state is TokenState.NotApplied or TokenState.Unknown && outcomes.All(outcome => CommonState(outcome) == state) ? outcomes[0] : null;
+        return state is TokenState.NotApplied or TokenState.Unknown && outcomes.All(outcome => CommonState(outcome) == state)
+            ? outcomes[0]
+            : null;
     }
 
     private static bool IsConflict(in CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.IdempotencyConflict };
 
     /// <summary>Returns the state of all tokens that were sent to this shard, or null if they have individual results.</summary>
-    private static TokenState? CommonState(in CommandOutcome outcome) => outcome switch
-    {
-        { Kind: OutcomeKind.NotApplied } => TokenState.NotApplied,
-        { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => TokenState.Unknown,
-        { Code: ResultCode.Ok } => null,
-        { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict } => TokenState.Invalid,
-        _ => TokenState.NotApplied,
-    };
+    private static TokenState? CommonState(in CommandOutcome outcome) =>
+        outcome switch
+        {
+            { Kind: OutcomeKind.NotApplied } => TokenState.NotApplied,
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => TokenState.Unknown,
+            { Code: ResultCode.Ok } => null,
+            { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict } => TokenState.Invalid,
+            _ => TokenState.NotApplied,
+        };
 
     private void Read(TokenBatch batch, CommandOutcome outcome)
     {
@@ -73,7 +82,8 @@ public sealed class TokenResults
 
         for (int i = 0; i < _tokens.Length; i++)
         {
-            if (batch.TokenShards[i] != outcome.Shard) continue;
+            if (batch.TokenShards[i] != outcome.Shard)
+                continue;
             _tokens[i] = shared is { } state ? new TokenResult(state, outcome.Code) : ReadRow(ref result.Body);
         }
     }

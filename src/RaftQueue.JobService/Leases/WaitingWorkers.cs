@@ -14,7 +14,8 @@ public static class WaitingWorkers
     public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(Node node, CancellationToken timeoutToken)
     {
         var workers = new SortedDictionary<string, SortedSet<string>>(StringComparer.Ordinal);
-        foreach (ReadOnlyMemory<byte> leases in await node.WaitingLeasesAsync(timeoutToken).ConfigureAwait(false)) Add(workers, leases.Span);
+        foreach (ReadOnlyMemory<byte> leases in await node.WaitingLeasesAsync(timeoutToken).ConfigureAwait(false))
+            Add(workers, leases.Span);
         return workers;
     }
 
@@ -25,12 +26,15 @@ public static class WaitingWorkers
         while (reader.Position < leases.Length)
         {
             // The command was written by another version.
-            if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip()) return;
+            if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip())
+                return;
             string worker = Encoding.UTF8.GetString(command.Worker);
-            if (!workers.TryGetValue(worker, out SortedSet<string>? queues)) workers.Add(worker, queues = new SortedSet<string>(StringComparer.Ordinal));
+            if (!workers.TryGetValue(worker, out SortedSet<string>? queues))
+                workers.Add(worker, queues = new SortedSet<string>(StringComparer.Ordinal));
             for (int i = 0; i < command.QueueCount; i++)
             {
-                if (command.Queues.TryReadString(out ReadOnlySpan<byte> queue)) queues.Add(Encoding.UTF8.GetString(queue));
+                if (command.Queues.TryReadString(out ReadOnlySpan<byte> queue))
+                    queues.Add(Encoding.UTF8.GetString(queue));
             }
         }
     }

@@ -21,14 +21,16 @@ public sealed class WeightedQueueSelector
     {
         ulong at = Interlocked.Add(ref _last, GoldenRatio);
         ulong total = 0;
-        foreach (int weight in weights) total += (ulong)weight;
+        foreach (int weight in weights)
+            total += (ulong)weight;
         List<int> remaining = [.. Enumerable.Range(0, queues.Count)];
         var order = new List<byte[]>(queues.Count);
         while (remaining.Count > 0)
         {
             ulong point = Math.BigMul(at, total, out _);
             int chosen = 0;
-            while (point >= (ulong)weights[remaining[chosen]]) point -= (ulong)weights[remaining[chosen++]];
+            while (point >= (ulong)weights[remaining[chosen]])
+                point -= (ulong)weights[remaining[chosen++]];
             order.Add(queues[remaining[chosen]]);
             total -= (ulong)weights[remaining[chosen]];
             remaining.RemoveAt(chosen);

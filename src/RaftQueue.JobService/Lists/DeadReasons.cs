@@ -27,14 +27,23 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     /// The case-insensitive text, or empty for all jobs. As in a reason, <c>#</c> matches an id or number.
     /// </param>
     /// <param name="cancellationToken">Cancels the count.</param>
-    public static async Task<DeadReasons?> CountAsync(JobLists lists, JobQuery query, string text, CancellationToken cancellationToken)
+    public static async Task<DeadReasons?> CountAsync(
+        JobLists lists,
+        JobQuery query,
+        string text,
+        CancellationToken cancellationToken
+    )
     {
         var tally = new Tally(text);
-        for (JobPosition? next = JobPosition.End; next is { } cursor;)
+        for (JobPosition? next = JobPosition.End; next is { } cursor; )
         {
-            JobPage? page = await lists.ReadAsync(query, new JobListCursor(cursor, NewestFirst: true), JobsPerPage, cancellationToken).ConfigureAwait(false);
-            if (page is null) return null;
-            foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts) tally.Add(shard, jobs.Span);
+            JobPage? page = await lists
+                .ReadAsync(query, new JobListCursor(cursor, NewestFirst: true), JobsPerPage, cancellationToken)
+                .ConfigureAwait(false);
+            if (page is null)
+                return null;
+            foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
+                tally.Add(shard, jobs.Span);
             next = page.Next;
         }
 
@@ -47,7 +56,9 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     /// </summary>
     [GeneratedRegex(
         "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*|#?[0-9]+(?:[.,][0-9]+)*",
-        RegexOptions.ECMAScript | RegexOptions.IgnoreCase, matchTimeoutMilliseconds: 1000)]
+        RegexOptions.ECMAScript | RegexOptions.IgnoreCase,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex IdsAndNumbers();
 
     private static string WithoutIds(string text) => IdsAndNumbers().Replace(text, "#");
@@ -72,7 +83,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         /// <summary>Counts jobs that are encoded as consecutive <see cref="JobView"/> values.</summary>
         public void Add(ShardId shard, ReadOnlySpan<byte> jobs)
         {
-            for (int start = 0; start < jobs.Length;)
+            for (int start = 0; start < jobs.Length; )
             {
                 var reader = new MessagePackReader(jobs[start..]);
                 Invariant.That(JobView.TryRead(ref reader, out JobView job), "a job in a listing can be read");
@@ -84,24 +95,28 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         private void Add(ShardId shard, scoped in JobView job)
         {
             string error = Encoding.UTF8.GetString(job.Error);
-            if (!Matches(error)) return;
+            if (!Matches(error))
+                return;
             Count++;
             string line = WithoutIds(Headline(error));
             (string, JobReason) key = (line, line.Length > 0 ? JobReason.None : job.Reason);
             if (!_reasons.TryGetValue(key, out DeadReason? reason))
             {
-                if (_reasons.Count == MaxTracked) return;
+                if (_reasons.Count == MaxTracked)
+                    return;
                 _reasons.Add(key, reason = new DeadReason(line, job.Reason));
             }
 
             reason.Count++;
-            if (job.FinishedAtMs is not { } at || at < reason.LastAtMs) return;
+            if (job.FinishedAtMs is not { } at || at < reason.LastAtMs)
+                return;
             reason.LastAtMs = at;
             reason.LastJob = new JobId(job.Sequence, shard, job.Slot);
         }
 
         /// <summary>Also matches if the search text has <c>#</c> in place of ids and numbers, as a reason does.</summary>
         private bool Matches(string error) =>
-            error.Contains(text, StringComparison.OrdinalIgnoreCase) || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);
+            error.Contains(text, StringComparison.OrdinalIgnoreCase)
+            || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -26,13 +26,16 @@ public sealed class EventFeed(Node node, byte[] queue)
     public bool TryResumeFrom(string position)
     {
         string[] positions = position.Split('-');
-        if (positions.Length != _shards.Length) return false;
+        if (positions.Length != _shards.Length)
+            return false;
         for (int i = 0; i < _shards.Length; i++)
         {
             string[] parts = positions[i].Split('.');
             int number = int.MaxValue;
-            if (parts.Length > 2 || !long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out long index)) return false;
-            if (parts.Length == 2 && !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out number)) return false;
+            if (parts.Length > 2 || !long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out long index))
+                return false;
+            if (parts.Length == 2 && !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out number))
+                return false;
             _shards[i].ResumeFrom(new EventPosition(new LogIndex(index), number));
         }
 
@@ -42,7 +45,8 @@ public sealed class EventFeed(Node node, byte[] queue)
     /// <summary>Determines the starting position of a feed that does not resume from an earlier one.</summary>
     public async ValueTask StartAsync()
     {
-        foreach (FollowedShard shard in _shards.Where(shard => shard.Position is null)) await shard.ReadAsync(node).ConfigureAwait(false);
+        foreach (FollowedShard shard in _shards.Where(shard => shard.Position is null))
+            await shard.ReadAsync(node).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -55,11 +59,13 @@ public sealed class EventFeed(Node node, byte[] queue)
         foreach (FollowedShard shard in _shards)
         {
             hasMore |= await shard.ReadAsync(node).ConfigureAwait(false);
-            if (shard.HasGap) into.Add((null, PositionText()));
+            if (shard.HasGap)
+                into.Add((null, PositionText()));
             foreach (JobEvent jobEvent in shard.Events)
             {
                 shard.Position = jobEvent.Position;
-                if (queue.Length == 0 || queue.AsSpan().SequenceEqual(jobEvent.Queue)) into.Add((jobEvent, PositionText()));
+                if (queue.Length == 0 || queue.AsSpan().SequenceEqual(jobEvent.Queue))
+                    into.Add((jobEvent, PositionText()));
             }
 
             shard.Advance();
@@ -68,9 +74,15 @@ public sealed class EventFeed(Node node, byte[] queue)
         return hasMore;
     }
 
-    private string PositionText() => string.Join('-', _shards.Select(shard => shard.Position is not { } position ? "0"
-        : position == EventPosition.EndOf(position.Index) ? position.Index.Value.ToString(CultureInfo.InvariantCulture)
-        : string.Create(CultureInfo.InvariantCulture, $"{position.Index.Value}.{position.Number}")));
+    private string PositionText() =>
+        string.Join(
+            '-',
+            _shards.Select(shard =>
+                shard.Position is not { } position ? "0"
+                : position == EventPosition.EndOf(position.Index) ? position.Index.Value.ToString(CultureInfo.InvariantCulture)
+                : string.Create(CultureInfo.InvariantCulture, $"{position.Index.Value}.{position.Number}")
+            )
+        );
 
     /// <summary>The read position in one shard's events.</summary>
     private sealed class FollowedShard(ShardId id)
@@ -96,7 +108,8 @@ public sealed class EventFeed(Node node, byte[] queue)
         /// <summary>Advances the position after all events from the last read were sent.</summary>
         public void Advance()
         {
-            if (_count < _events.Length && Position < EventPosition.EndOf(_readAt)) Position = EventPosition.EndOf(_readAt);
+            if (_count < _events.Length && Position < EventPosition.EndOf(_readAt))
+                Position = EventPosition.EndOf(_readAt);
         }
 
         /// <summary>Reads the next events. Returns true if more may be available.</summary>
@@ -105,19 +118,28 @@ public sealed class EventFeed(Node node, byte[] queue)
             (_count, HasGap) = (0, false);
             // After a linearizable read, a position beyond this node's log must belong to another log, for example from before a
             // restore.
-            ReadOutcome read = await node.ReadAsync(id, _isResumed ? ReadConsistency.Linearizable : ReadConsistency.Stale, this, static (store, shard, _) =>
-            {
-                if (shard.Position is { } after) shard._count = store.CopyEvents(shard._events, after, out shard._knownSince);
-                return true;
-            }).ConfigureAwait(false);
-            if (!read.Decided) return false;
+            ReadOutcome read = await node.ReadAsync(
+                    id,
+                    _isResumed ? ReadConsistency.Linearizable : ReadConsistency.Stale,
+                    this,
+                    static (store, shard, _) =>
+                    {
+                        if (shard.Position is { } after)
+                            shard._count = store.CopyEvents(shard._events, after, out shard._knownSince);
+                        return true;
+                    }
+                )
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                return false;
             _readAt = read.Index;
             EventPosition end = EventPosition.EndOf(read.Index);
             bool isFromAnotherLog = _isResumed && Position > end;
             _isResumed = false;
             Position ??= end;
             HasGap = isFromAnotherLog || Position < _knownSince;
-            if (HasGap) Position = isFromAnotherLog ? end : _knownSince;
+            if (HasGap)
+                Position = isFromAnotherLog ? end : _knownSince;
             return _count == _events.Length;
         }
     }

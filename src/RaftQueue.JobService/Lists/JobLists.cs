@@ -22,22 +22,34 @@ public sealed class JobLists(Node node) : IDisposable
     /// <summary>
     /// Waits until the local state satisfies the requested consistency. The pages are then read from the local state.
     /// </summary>
-    public Task<ReadOutcome[]> CatchUpAsync(JobQuery query, ReadConsistency consistency) => Task.WhenAll(
-        node.ShardsOf(query.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask()));
+    public Task<ReadOutcome[]> CatchUpAsync(JobQuery query, ReadConsistency consistency) =>
+        Task.WhenAll(
+            node.ShardsOf(query.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask())
+        );
 
     /// <summary>Returns the next page after a cursor, or null if this node can no longer serve reads.</summary>
     public async Task<JobPage?> ReadAsync(JobQuery query, JobListCursor after, int limit, CancellationToken cancellationToken)
     {
-        if (await _search.FindAsync(query.Filter, node.ShardsOf(query.Queue), after, cancellationToken).ConfigureAwait(false) is not { } found) return null;
+        if (
+            await _search.FindAsync(query.Filter, node.ShardsOf(query.Queue), after, cancellationToken).ConfigureAwait(false)
+            is not { } found
+        )
+            return null;
         var parts = new List<(ShardId Shard, ReadOnlyMemory<byte> Jobs)>();
         ReadOnlyMemory<JobPosition> positions = found.Positions;
-        for (int bytes = 0; limit > 0 && positions.Length > 0 && bytes < PageBytes;)
+        for (int bytes = 0; limit > 0 && positions.Length > 0 && bytes < PageBytes; )
         {
             ReadOnlyMemory<JobPosition> next = SameShardPrefix(positions, Math.Min(limit, JobsPerRead));
             ReadOutcome read = await node.ReadAsync(
-                next.Span[0].Shard, ReadConsistency.Stale, (query, next), static (store, request, into) => WriteJobs(store, request, into),
-                cancellationToken).ConfigureAwait(false);
-            if (!read.Decided) return null;
+                    next.Span[0].Shard,
+                    ReadConsistency.Stale,
+                    (query, next),
+                    static (store, request, into) => WriteJobs(store, request, into),
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                return null;
             positions = positions[BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span)..];
             limit -= BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span[sizeof(int)..]);
             parts.Add((read.Shard, read.Result[(2 * sizeof(int))..]));
@@ -45,9 +57,11 @@ public sealed class JobLists(Node node) : IDisposable
         }
 
         int done = found.Positions.Length - positions.Length;
-        if (done == 0 || (positions.IsEmpty && found.IsComplete)) return new JobPage(parts, Next: null);
+        if (done == 0 || (positions.IsEmpty && found.IsComplete))
+            return new JobPage(parts, Next: null);
         JobPosition last = found.Positions.Span[done - 1];
-        if (!positions.IsEmpty) _search.Cache(query.Filter, after with { Job = last }, found with { Positions = positions });
+        if (!positions.IsEmpty)
+            _search.Cache(query.Filter, after with { Job = last }, found with { Positions = positions });
         return new JobPage(parts, last);
     }
 
@@ -55,7 +69,8 @@ public sealed class JobLists(Node node) : IDisposable
     private static ReadOnlyMemory<JobPosition> SameShardPrefix(ReadOnlyMemory<JobPosition> positions, int maxCount)
     {
         int count = 1;
-        while (count < Math.Min(maxCount, positions.Length) && positions.Span[count].Shard == positions.Span[0].Shard) count++;
+        while (count < Math.Min(maxCount, positions.Length) && positions.Span[count].Shard == positions.Span[0].Shard)
+            count++;
         return positions[..count];
     }
 
@@ -73,7 +88,8 @@ public sealed class JobLists(Node node) : IDisposable
         {
             JobPosition position = positions[examined++];
             var id = new JobId(position.Job.Sequence, position.Shard, position.Job.Slot);
-            if (store.TryWriteListed(filter, id, request.What.Parts, new MessagePackWriter(into))) matching++;
+            if (store.TryWriteListed(filter, id, request.What.Parts, new MessagePackWriter(into)))
+                matching++;
         }
 
         BinaryPrimitives.WriteInt32LittleEndian(into.Patch(0, sizeof(int)), examined);

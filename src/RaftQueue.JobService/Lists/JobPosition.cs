@@ -16,26 +16,36 @@ public readonly record struct JobPosition(ShardId Shard, ListedJob Job)
     /// Returns the equivalent bound within a shard: older jobs of that shard precede this position, and newer ones follow it.
     /// </summary>
     public ListedJob In(ShardId shard) =>
-        Job with { Sequence = shard == Shard ? Job.Sequence : shard.Value < Shard.Value ? ulong.MaxValue : 0 };
+        Job with
+        {
+            Sequence =
+                shard == Shard ? Job.Sequence
+                : shard.Value < Shard.Value ? ulong.MaxValue
+                : 0,
+        };
 
     internal int CompareTo(JobPosition other)
     {
         int byTime = Job.CreatedAtMs.CompareTo(other.Job.CreatedAtMs);
-        if (byTime != 0) return byTime;
+        if (byTime != 0)
+            return byTime;
         int byShard = Shard.Value.CompareTo(other.Shard.Value);
         return byShard != 0 ? byShard : Job.Sequence.CompareTo(other.Job.Sequence);
     }
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Job.CreatedAtMs}.{Shard.Value}.{Job.Sequence}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Job.CreatedAtMs}.{Shard.Value}.{Job.Sequence}");
 
     public static bool TryParse(string text, out JobPosition position)
     {
         position = default;
         string[] parts = text.Split('.');
-        if (parts.Length != 3
+        if (
+            parts.Length != 3
             || !long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out long createdAt)
             || !ushort.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out ushort shard)
-            || !ulong.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out ulong sequence))
+            || !ulong.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out ulong sequence)
+        )
         {
             return false;
         }

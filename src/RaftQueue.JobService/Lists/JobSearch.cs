@@ -34,22 +34,37 @@ internal sealed class JobSearch(Node node) : IDisposable
     /// <param name="shards">The shards to search.</param>
     /// <param name="cursor">The end of the previous page.</param>
     /// <param name="cancellationToken">Cancels the search.</param>
-    public async Task<FoundJobs?> FindAsync(byte[] filter, IReadOnlyList<ShardId> shards, JobListCursor cursor, CancellationToken cancellationToken)
+    public async Task<FoundJobs?> FindAsync(
+        byte[] filter,
+        IReadOnlyList<ShardId> shards,
+        JobListCursor cursor,
+        CancellationToken cancellationToken
+    )
     {
         (string, JobListCursor) key = KeyOf(filter, cursor);
-        if (!_cache.TryGetValue(key, out FoundJobs? found)) return await ScanAsync(filter, shards, cursor, cancellationToken).ConfigureAwait(false);
+        if (!_cache.TryGetValue(key, out FoundJobs? found))
+            return await ScanAsync(filter, shards, cursor, cancellationToken).ConfigureAwait(false);
         _cache.Remove(key);
         return found;
     }
 
     /// <summary>Caches the remaining matches for the page that starts after the given cursor.</summary>
     public void Cache(byte[] filter, JobListCursor cursor, FoundJobs rest) =>
-        _cache.Set(KeyOf(filter, cursor), rest, new MemoryCacheEntryOptions { Size = rest.Positions.Length, AbsoluteExpirationRelativeToNow = CacheLifetime });
+        _cache.Set(
+            KeyOf(filter, cursor),
+            rest,
+            new MemoryCacheEntryOptions { Size = rest.Positions.Length, AbsoluteExpirationRelativeToNow = CacheLifetime }
+        );
 
     private static (string Filter, JobListCursor Behind) KeyOf(byte[] filter, JobListCursor cursor) =>
         (Convert.ToBase64String(filter), cursor with { Job = cursor.Job with { Job = cursor.Job.Job with { Slot = 0 } } });
 
-    private async Task<FoundJobs?> ScanAsync(byte[] filter, IReadOnlyList<ShardId> shards, JobListCursor cursor, CancellationToken cancellationToken)
+    private async Task<FoundJobs?> ScanAsync(
+        byte[] filter,
+        IReadOnlyList<ShardId> shards,
+        JobListCursor cursor,
+        CancellationToken cancellationToken
+    )
     {
         var found = new List<JobPosition>();
         JobPosition after = cursor.NewestFirst ? default : cursor.Job;
@@ -61,13 +76,22 @@ internal sealed class JobSearch(Node node) : IDisposable
             do
             {
                 var step = new ScanStep(filter, after.In(shard), before.In(shard), from);
-                ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, step, static (store, part, into) => part.Run(store, into), cancellationToken).ConfigureAwait(false);
-                if (!read.Decided) return null;
+                ReadOutcome read = await node.ReadAsync(
+                        shard,
+                        ReadConsistency.Stale,
+                        step,
+                        static (store, part, into) => part.Run(store, into),
+                        cancellationToken
+                    )
+                    .ConfigureAwait(false);
+                if (!read.Decided)
+                    return null;
                 from = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span);
-                foreach (ListedJob job in MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..])) found.Add(new JobPosition(shard, job));
-                if (found.Count >= 2 * MaxResults) SortAndTruncate();
-            }
-            while (from != 0);
+                foreach (ListedJob job in MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..]))
+                    found.Add(new JobPosition(shard, job));
+                if (found.Count >= 2 * MaxResults)
+                    SortAndTruncate();
+            } while (from != 0);
         }
 
         SortAndTruncate();
@@ -75,12 +99,17 @@ internal sealed class JobSearch(Node node) : IDisposable
 
         void SortAndTruncate()
         {
-            found.Sort(cursor.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other));
-            if (found.Count <= MaxResults) return;
+            found.Sort(
+                cursor.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other)
+            );
+            if (found.Count <= MaxResults)
+                return;
             found.RemoveRange(MaxResults, found.Count - MaxResults);
             isComplete = false;
-            if (cursor.NewestFirst) after = found[^1];
-            else before = found[^1];
+            if (cursor.NewestFirst)
+                after = found[^1];
+            else
+                before = found[^1];
         }
     }
 
@@ -97,5 +126,7 @@ internal sealed class JobSearch(Node node) : IDisposable
     }
 }
 
-/// <summary>Matching jobs in list order. If <paramref name="IsComplete"/> is false, more matches may follow the last one.</summary>
+/// <summary>
+/// Matching jobs in list order. If <paramref name="IsComplete"/> is false, more matches may follow the last one.
+/// </summary>
 internal sealed record FoundJobs(ReadOnlyMemory<JobPosition> Positions, bool IsComplete);

@@ -20,11 +20,16 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
 
     /// <summary>Reads the candidates for a page: the first rows after a name in each shard.</summary>
     public Task<ReadOutcome[]> ReadAsync(Node node, ReadConsistency consistency, byte[] after, int limit) =>
-        Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(shard, consistency, (after, limit, writeRows), static (store, rows, into) =>
-        {
-            rows.writeRows(store, rows.after, rows.limit + 1, PageBytes, into);
-            return true;
-        }).AsTask()));
+        Task.WhenAll(
+            node.Shards.Select(shard =>
+                node.ReadAsync(shard, consistency, (after, limit, writeRows), static (store, rows, into) =>
+                    {
+                        rows.writeRows(store, rows.after, rows.limit + 1, PageBytes, into);
+                        return true;
+                    })
+                    .AsTask()
+            )
+        );
 
     /// <summary>
     /// Merges the shards' rows into one page. If a shard's rows were truncated, more may follow, so the page ends at its last
@@ -47,7 +52,8 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
                 start += reader.Position;
             }
 
-            if (start >= PageBytes && (end is null || string.CompareOrdinal(rows[^1].Name, end) < 0)) end = rows[^1].Name;
+            if (start >= PageBytes && (end is null || string.CompareOrdinal(rows[^1].Name, end) < 0))
+                end = rows[^1].Name;
         }
 
         rows.Sort(static (left, right) => string.CompareOrdinal(left.Name, right.Name));

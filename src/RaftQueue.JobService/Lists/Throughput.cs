@@ -11,11 +11,16 @@ public static class Throughput
     /// Reads the counts from the node's local state. <paramref name="untilMs"/> is the end of the last interval, in Unix ms.
     /// </summary>
     public static Task<ReadOutcome[]> ReadAsync(Node node, long untilMs) =>
-        Task.WhenAll(node.Shards.Select(shard => node.ReadAsync(shard, ReadConsistency.Stale, untilMs, static (store, until, into) =>
-        {
-            store.WriteRecentJobs(until, into);
-            return true;
-        }).AsTask()));
+        Task.WhenAll(
+            node.Shards.Select(shard =>
+                node.ReadAsync(shard, ReadConsistency.Stale, untilMs, static (store, until, into) =>
+                    {
+                        store.WriteRecentJobs(until, into);
+                        return true;
+                    })
+                    .AsTask()
+            )
+        );
 
     /// <summary>
     /// Sums the shards over the period for which all of them have data. A shard with no entries since startup had no jobs.
@@ -23,7 +28,8 @@ public static class Throughput
     public static JobCounts[] Sum(ReadOutcome[] reads)
     {
         ReadOutcome[] known = [.. reads.Where(read => !read.Result.IsEmpty)];
-        if (known.Length == 0) return [];
+        if (known.Length == 0)
+            return [];
         var sum = new JobCounts[known.Min(read => MemoryMarshal.Cast<byte, JobCounts>(read.Result.Span).Length)];
         foreach (ReadOutcome read in known)
         {

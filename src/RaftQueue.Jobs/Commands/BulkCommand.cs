@@ -16,12 +16,19 @@ public ref struct BulkCommand
     /// <summary>The destination queue of a move. Empty for other actions.</summary>
     public ReadOnlySpan<byte> To;
 
-    public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, BulkAction action, in JobFilter filter, ReadOnlySpan<byte> to = default)
+    public static void Write(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        BulkAction action,
+        in JobFilter filter,
+        ReadOnlySpan<byte> to = default
+    )
     {
         envelope.WriteStart(writer, to.IsEmpty ? FieldCount : FieldCount + 1);
         writer.WriteInt64((byte)action);
         filter.Write(writer);
-        if (!to.IsEmpty) writer.WriteString(to);
+        if (!to.IsEmpty)
+            writer.WriteString(to);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out BulkCommand command)

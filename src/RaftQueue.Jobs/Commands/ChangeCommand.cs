@@ -22,7 +22,13 @@ public ref struct ChangeCommand
     public JobSpec Job;
 
     /// <summary>Writes everything except the job, which the caller must write next.</summary>
-    public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, in JobId id, long? ifVersion, ChangedFields fields)
+    public static void WriteStart(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        in JobId id,
+        long? ifVersion,
+        ChangedFields fields
+    )
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteInt64(id.Slot);
@@ -34,12 +40,15 @@ public ref struct ChangeCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out ChangeCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+        if (
+            !CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
             || !reader.TryReadInt64(out command.Slot)
             || !reader.TryReadUInt64(out command.Sequence)
             || !reader.TryReadInt64OrNil(out command.IfVersion)
             || !reader.TryReadInt32(out int fields)
-            || fields is <= 0 or > (int)ChangedFields.All) return false;
+            || fields is <= 0 or > (int)ChangedFields.All
+        )
+            return false;
         command.Fields = (ChangedFields)fields;
         return JobSpec.TryRead(ref reader, out command.Job);
     }

@@ -32,7 +32,12 @@ public ref struct CommandEnvelope
     }
 
     /// <summary>Starts reading a body with the given number of fields, leaving <paramref name="reader"/> at the second.</summary>
-    internal static bool TryReadStart(ReadOnlySpan<byte> body, int fields, out MessagePackReader reader, out CommandEnvelope envelope)
+    internal static bool TryReadStart(
+        ReadOnlySpan<byte> body,
+        int fields,
+        out MessagePackReader reader,
+        out CommandEnvelope envelope
+    )
     {
         reader = new MessagePackReader(body);
         envelope = default;
@@ -50,10 +55,13 @@ public ref struct CommandEnvelope
     private static bool TryRead(scoped ref MessagePackReader reader, out CommandEnvelope envelope)
     {
         envelope = default;
-        return reader.TryReadNil() || (reader.TryReadArray(2)
-            && reader.TryReadBinary(out envelope.ScopedKey)
-            && envelope.ScopedKey.Length == HashBytes
-            && reader.TryReadBinary(out envelope.BodyHash)
-            && envelope.BodyHash.Length == HashBytes);
+        return reader.TryReadNil()
+            || (
+                reader.TryReadArray(2)
+                && reader.TryReadBinary(out envelope.ScopedKey)
+                && envelope.ScopedKey.Length == HashBytes
+                && reader.TryReadBinary(out envelope.BodyHash)
+                && envelope.BodyHash.Length == HashBytes
+            );
     }
 }

@@ -27,10 +27,16 @@ public readonly record struct Dependency
             return;
         }
 
-        writer.WriteArrayHeader(Number != 0 ? 4 : Shard >= 0 ? 3 : 2);
+        writer.WriteArrayHeader(
+            Number != 0 ? 4
+            : Shard >= 0 ? 3
+            : 2
+        );
         writer.WriteUInt64(Sequence);
         writer.WriteInt64(Slot);
-        if (Shard >= 0) writer.WriteInt64(Shard);
-        if (Number != 0) writer.WriteUInt64(Number);
+        if (Shard >= 0)
+            writer.WriteInt64(Shard);
+        if (Number != 0)
+            writer.WriteUInt64(Number);
     }
 }

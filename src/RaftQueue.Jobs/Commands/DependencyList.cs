@@ -16,7 +16,8 @@ public ref struct DependencyList
     /// <summary>Enumerates a list that <see cref="TryRead"/> has validated. An empty span means no dependencies.</summary>
     public DependencyList(ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty) return;
+        if (encoded.IsEmpty)
+            return;
         _reader = new MessagePackReader(encoded);
         bool isRead = _reader.TryReadArrayHeader(out int count) & _reader.TryReadBool(out bool runsAfterFailure);
         Invariant.That(isRead, "the dependency list was already validated");
@@ -35,7 +36,8 @@ public ref struct DependencyList
 
     public bool MoveNext()
     {
-        if (_remaining-- <= 0) return false;
+        if (_remaining-- <= 0)
+            return false;
         Invariant.That(TryReadOne(ref _reader, out Dependency dependency), "the dependency list was already validated");
         Current = dependency;
         return true;
@@ -52,12 +54,20 @@ public ref struct DependencyList
     public static bool TryRead(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {
         MessagePackReader inside = reader;
-        if (!reader.TryReadRawOrNil(out encoded)) return false;
-        if (encoded.IsEmpty) return true;
-        if (!inside.TryReadArrayHeader(out int count) || count is < 2 or > JobLimits.MaxDependencies + 1 || !inside.TryReadBool(out _)) return false;
+        if (!reader.TryReadRawOrNil(out encoded))
+            return false;
+        if (encoded.IsEmpty)
+            return true;
+        if (
+            !inside.TryReadArrayHeader(out int count)
+            || count is < 2 or > JobLimits.MaxDependencies + 1
+            || !inside.TryReadBool(out _)
+        )
+            return false;
         for (int i = 1; i < count; i++)
         {
-            if (!TryReadOne(ref inside, out _)) return false;
+            if (!TryReadOne(ref inside, out _))
+                return false;
         }
 
         return true;
@@ -69,15 +79,23 @@ public ref struct DependencyList
         long slot = 0;
         int shard = -1;
         ulong number = 0;
-        bool isRead = reader.TryReadArrayHeader(out int count)
+        bool isRead =
+            reader.TryReadArrayHeader(out int count)
             && count is >= 1 and <= 4
             && reader.TryReadUInt64(out first)
             && (count < 2 || (reader.TryReadInt64(out slot) && slot is > 0 and <= JobId.MaxSlot))
             && (count < 3 || (reader.TryReadInt32(out shard) && shard is >= 0 and <= ushort.MaxValue))
             && (count < 4 || reader.TryReadUInt64(out number));
-        dependency = !isRead ? default
+        dependency =
+            !isRead ? default
             : count == 1 ? new Dependency { EarlierJob = (int)Math.Min(first, int.MaxValue) }
-            : new Dependency { Sequence = first, Slot = slot, Shard = shard, Number = number };
+            : new Dependency
+            {
+                Sequence = first,
+                Slot = slot,
+                Shard = shard,
+                Number = number,
+            };
         return isRead;
     }
 }

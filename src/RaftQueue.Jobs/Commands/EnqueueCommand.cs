@@ -31,7 +31,8 @@ public ref struct EnqueueCommand
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> queue,
         bool single,
-        int jobCount)
+        int jobCount
+    )
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteString(queue);
@@ -43,15 +44,20 @@ public ref struct EnqueueCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out EnqueueCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)) return false;
-        if (!reader.TryReadQueueName(out command.Queue)) return false;
-        if (!reader.TryReadBool(out command.Single) || !reader.TryReadArrayHeader(out command.Count)) return false;
-        if (command.Count is < 1 or > JobLimits.MaxRowsPerCommand || (command.Single && command.Count != 1)) return false;
+        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+            return false;
+        if (!reader.TryReadQueueName(out command.Queue))
+            return false;
+        if (!reader.TryReadBool(out command.Single) || !reader.TryReadArrayHeader(out command.Count))
+            return false;
+        if (command.Count is < 1 or > JobLimits.MaxRowsPerCommand || (command.Single && command.Count != 1))
+            return false;
         command.Jobs = reader;
         int dependencies = 0;
         for (int i = 0; i < command.Count; i++)
         {
-            if (!JobSpec.TryRead(ref reader, out JobSpec job)) return false;
+            if (!JobSpec.TryRead(ref reader, out JobSpec job))
+                return false;
             command.HasReject |= job.OnConflict == ConflictChoice.Reject;
             dependencies += new DependencyList(job.DependsOn).Count;
         }

@@ -18,14 +18,18 @@ public ref struct FollowUp
     }
 
     private static bool TryRead(scoped ref MessagePackReader reader, scoped ref FollowUp followUp) =>
-        reader.TryReadArray(FieldCount) && reader.TryReadQueueName(out followUp.Queue) && JobSpec.TryRead(ref reader, out followUp.Job) && !ReferencesEarlierJob(followUp.Job.DependsOn);
+        reader.TryReadArray(FieldCount)
+        && reader.TryReadQueueName(out followUp.Queue)
+        && JobSpec.TryRead(ref reader, out followUp.Job)
+        && !ReferencesEarlierJob(followUp.Job.DependsOn);
 
     /// <summary>References by index are only valid between the jobs of one enqueue.</summary>
     private static bool ReferencesEarlierJob(ReadOnlySpan<byte> dependsOn)
     {
-        for (var each = new DependencyList(dependsOn); each.MoveNext();)
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
         {
-            if (each.Current.Slot == 0) return true;
+            if (each.Current.Slot == 0)
+                return true;
         }
 
         return false;
@@ -37,13 +41,17 @@ public ref struct FollowUp
     public static bool TryReadAll(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> followUps)
     {
         MessagePackReader inside = reader;
-        if (!reader.TryReadRawOrNil(out followUps)) return false;
-        if (followUps.IsEmpty) return true;
-        if (!inside.TryReadArrayHeader(out int count) || count > JobLimits.MaxRowsPerCommand) return false;
+        if (!reader.TryReadRawOrNil(out followUps))
+            return false;
+        if (followUps.IsEmpty)
+            return true;
+        if (!inside.TryReadArrayHeader(out int count) || count > JobLimits.MaxRowsPerCommand)
+            return false;
         FollowUp followUp = default;
         for (int i = 0; i < count; i++)
         {
-            if (!TryRead(ref inside, ref followUp)) return false;
+            if (!TryRead(ref inside, ref followUp))
+                return false;
         }
 
         return true;
@@ -58,7 +66,10 @@ public ref struct FollowUp
         public Reader(ReadOnlySpan<byte> followUps)
         {
             _reader = new MessagePackReader(followUps);
-            Primitives.Invariant.That(followUps.IsEmpty || _reader.TryReadArrayHeader(out _remaining), "the follow-ups were already validated");
+            Primitives.Invariant.That(
+                followUps.IsEmpty || _reader.TryReadArrayHeader(out _remaining),
+                "the follow-ups were already validated"
+            );
             Count = _remaining;
         }
 
@@ -68,7 +79,8 @@ public ref struct FollowUp
 
         public bool MoveNext()
         {
-            if (_remaining-- <= 0) return false;
+            if (_remaining-- <= 0)
+                return false;
             Primitives.Invariant.That(TryRead(ref _reader, ref Current), "the follow-ups were already validated");
             return true;
         }

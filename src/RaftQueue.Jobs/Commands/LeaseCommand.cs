@@ -40,7 +40,8 @@ public ref struct LeaseCommand
         long? leaseMs,
         ReadOnlySpan<byte> worker,
         long pullAheadMs,
-        long maxBytes)
+        long maxBytes
+    )
     {
         writer.WriteInt64(maxJobs);
         writer.WriteInt64OrNil(leaseMs);
@@ -52,13 +53,17 @@ public ref struct LeaseCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out LeaseCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)) return false;
-        if (!reader.TryReadArrayHeader(out command.QueueCount)) return false;
-        if (command.QueueCount is < 1 or > JobLimits.MaxQueuesPerLease) return false;
+        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+            return false;
+        if (!reader.TryReadArrayHeader(out command.QueueCount))
+            return false;
+        if (command.QueueCount is < 1 or > JobLimits.MaxQueuesPerLease)
+            return false;
         command.Queues = reader;
         for (int i = 0; i < command.QueueCount; i++)
         {
-            if (!reader.TryReadQueueName(out _)) return false;
+            if (!reader.TryReadQueueName(out _))
+                return false;
         }
 
         return reader.TryReadInt32(out command.MaxJobs)

@@ -20,7 +20,8 @@ public ref struct LimitNames
 
     public bool MoveNext()
     {
-        if (_remaining-- <= 0) return false;
+        if (_remaining-- <= 0)
+            return false;
         Invariant.That(_reader.TryReadString(out ReadOnlySpan<byte> name), "the limit names were already validated");
         Current = name;
         return true;
@@ -30,9 +31,10 @@ public ref struct LimitNames
 
     internal static bool Contains(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> name)
     {
-        for (var names = new LimitNames(encoded); names.MoveNext();)
+        for (var names = new LimitNames(encoded); names.MoveNext(); )
         {
-            if (names.Current.SequenceEqual(name)) return true;
+            if (names.Current.SequenceEqual(name))
+                return true;
         }
 
         return false;
@@ -43,17 +45,22 @@ public ref struct LimitNames
     /// </summary>
     internal static byte[] Union(ReadOnlySpan<byte> first, byte[] second)
     {
-        if (first.IsEmpty) return second;
-        if (second.Length == 0) return first.ToArray();
+        if (first.IsEmpty)
+            return second;
+        if (second.Length == 0)
+            return first.ToArray();
         int count = Count(first);
-        for (var names = new LimitNames(second); names.MoveNext();) count += Contains(first, names.Current) ? 0 : 1;
+        for (var names = new LimitNames(second); names.MoveNext(); )
+            count += Contains(first, names.Current) ? 0 : 1;
         using var union = new PooledBuffer();
         var writer = new MessagePackWriter(union);
         writer.WriteArrayHeader(count);
-        for (var names = new LimitNames(first); names.MoveNext();) writer.WriteString(names.Current);
-        for (var names = new LimitNames(second); names.MoveNext();)
+        for (var names = new LimitNames(first); names.MoveNext(); )
+            writer.WriteString(names.Current);
+        for (var names = new LimitNames(second); names.MoveNext(); )
         {
-            if (!Contains(first, names.Current)) writer.WriteString(names.Current);
+            if (!Contains(first, names.Current))
+                writer.WriteString(names.Current);
         }
 
         return union.WrittenSpan.ToArray();
@@ -66,17 +73,22 @@ public ref struct LimitNames
     public static bool TryRead(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {
         MessagePackReader inside = reader;
-        if (!reader.TryReadRawOrNil(out encoded)) return false;
-        if (encoded.IsEmpty) return true;
-        if (!inside.TryReadArrayHeader(out int count) || count is < 1 or > JobLimits.MaxLimits) return false;
+        if (!reader.TryReadRawOrNil(out encoded))
+            return false;
+        if (encoded.IsEmpty)
+            return true;
+        if (!inside.TryReadArrayHeader(out int count) || count is < 1 or > JobLimits.MaxLimits)
+            return false;
         var seen = new LimitNames(encoded);
         for (int i = 0; i < count; i++)
         {
-            if (!inside.TryReadString(out ReadOnlySpan<byte> name) || !QueueName.IsValid(name)) return false;
+            if (!inside.TryReadString(out ReadOnlySpan<byte> name) || !QueueName.IsValid(name))
+                return false;
             LimitNames earlier = seen;
             for (int j = 0; j < i && earlier.MoveNext(); j++)
             {
-                if (earlier.Current.SequenceEqual(name)) return false;
+                if (earlier.Current.SequenceEqual(name))
+                    return false;
             }
         }
 

@@ -17,16 +17,21 @@ public ref struct PutLimitCommand
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteString(name);
-        if (limit is null) writer.WriteNil();
-        else limit.Write(writer);
+        if (limit is null)
+            writer.WriteNil();
+        else
+            limit.Write(writer);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out PutLimitCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)) return false;
-        if (!reader.TryReadString(out command.Name) || !LimitName.IsValidSettingName(command.Name)) return false;
-        if (reader.TryReadNil()) return true;
+        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+            return false;
+        if (!reader.TryReadString(out command.Name) || !LimitName.IsValidSettingName(command.Name))
+            return false;
+        if (reader.TryReadNil())
+            return true;
         bool isRead = Jobs.Limit.TryRead(ref reader, out Limit limit);
         command.Limit = limit;
         return isRead;

@@ -24,7 +24,8 @@ public ref struct PutQueueCommand
         in CommandEnvelope envelope,
         ReadOnlySpan<byte> queue,
         bool replaceAll,
-        ReadOnlySpan<byte> settings)
+        ReadOnlySpan<byte> settings
+    )
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteString(queue);

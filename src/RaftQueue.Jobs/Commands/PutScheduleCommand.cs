@@ -12,7 +12,12 @@ public ref struct PutScheduleCommand
     public ReadOnlySpan<byte> EncodedSpec;
     public ScheduleSpec Spec;
 
-    public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name, scoped in ScheduleSpec spec)
+    public static void Write(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        ReadOnlySpan<byte> name,
+        scoped in ScheduleSpec spec
+    )
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteString(name);

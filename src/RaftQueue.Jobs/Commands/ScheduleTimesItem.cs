@@ -22,27 +22,38 @@ public ref struct ScheduleTimesItem
     /// </summary>
     public MessagePackReader Times;
 
-    public static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> name, ulong number, long afterMs, ReadOnlySpan<long> times)
+    public static void Write(
+        in MessagePackWriter writer,
+        ReadOnlySpan<byte> name,
+        ulong number,
+        long afterMs,
+        ReadOnlySpan<long> times
+    )
     {
         writer.WriteArrayHeader(FieldCount);
         writer.WriteString(name);
         writer.WriteUInt64(number);
         writer.WriteInt64(afterMs);
         writer.WriteArrayHeader(times.Length);
-        foreach (long time in times) writer.WriteInt64(time);
+        foreach (long time in times)
+            writer.WriteInt64(time);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ScheduleTimesItem item)
     {
         item = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadQueueName(out item.Name)) return false;
-        if (!reader.TryReadUInt64(out item.Number) || !reader.TryReadInt64(out item.AfterMs)) return false;
-        if (!reader.TryReadArrayHeader(out item.Count) || item.Count > JobLimits.KnownScheduleTimes) return false;
+        if (!reader.TryReadArray(FieldCount) || !reader.TryReadQueueName(out item.Name))
+            return false;
+        if (!reader.TryReadUInt64(out item.Number) || !reader.TryReadInt64(out item.AfterMs))
+            return false;
+        if (!reader.TryReadArrayHeader(out item.Count) || item.Count > JobLimits.KnownScheduleTimes)
+            return false;
         item.Times = reader;
         long before = item.AfterMs;
         for (int i = 0; i < item.Count; i++)
         {
-            if (!reader.TryReadInt64(out long time) || time <= before || time > JobLimits.MaxTimeMs) return false;
+            if (!reader.TryReadInt64(out long time) || time <= before || time > JobLimits.MaxTimeMs)
+                return false;
             before = time;
         }
 

@@ -13,7 +13,8 @@ public static class SettingsCommand
     {
         ArgumentNullException.ThrowIfNull(settings);
         writer.WriteArrayHeader(ReplicatedSettings.Count);
-        foreach (long value in settings.ToArray()) writer.WriteInt64(value);
+        foreach (long value in settings.ToArray())
+            writer.WriteInt64(value);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ReplicatedSettings settings)
@@ -22,10 +23,12 @@ public static class SettingsCommand
         Span<long> values = stackalloc long[ReplicatedSettings.Count];
         var reader = new MessagePackReader(body);
         // Entries from earlier versions do not include the number of shards.
-        if (!reader.TryReadArrayHeader(out int count) || count is not (ReplicatedSettings.Count or ReplicatedSettings.Count - 1)) return false;
+        if (!reader.TryReadArrayHeader(out int count) || count is not (ReplicatedSettings.Count or ReplicatedSettings.Count - 1))
+            return false;
         foreach (ref long value in values[..count])
         {
-            if (!reader.TryReadDuration(out value)) return false;
+            if (!reader.TryReadDuration(out value))
+                return false;
         }
 
         settings = ReplicatedSettings.FromArray(values);

@@ -26,7 +26,8 @@ public sealed record ContentField(byte Number, string Name, ContentKind Kind, in
     {
         foreach (ContentField field in All)
         {
-            if (field.Name == name) return field;
+            if (field.Name == name)
+                return field;
         }
 
         return null;

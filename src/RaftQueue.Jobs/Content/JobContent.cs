@@ -34,9 +34,10 @@ public static class JobContent
     /// <summary>Returns a field's encoded value, or an empty span if it is absent.</summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> content, ContentField field)
     {
-        for (var reader = new Reader(content); reader.MoveNext();)
+        for (var reader = new Reader(content); reader.MoveNext(); )
         {
-            if (reader.Field == field) return reader.Value;
+            if (reader.Field == field)
+                return reader.Value;
         }
 
         return default;
@@ -52,30 +53,41 @@ public static class JobContent
     /// <summary>Returns all fields of <paramref name="first"/>, plus those that are only in <paramref name="second"/>.</summary>
     internal static ReadOnlySpan<byte> Merge(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, PooledBuffer into)
     {
-        if (first.IsEmpty) return second;
-        if (second.IsEmpty) return first;
+        if (first.IsEmpty)
+            return second;
+        if (second.IsEmpty)
+            return first;
         into.Clear();
         int start = Begin(into);
-        for (var reader = new Reader(first); reader.MoveNext();) Add(into, start, reader.Field).WriteRaw(reader.Value);
-        for (var reader = new Reader(second); reader.MoveNext();)
+        for (var reader = new Reader(first); reader.MoveNext(); )
+            Add(into, start, reader.Field).WriteRaw(reader.Value);
+        for (var reader = new Reader(second); reader.MoveNext(); )
         {
-            if (Find(first, reader.Field).IsEmpty) Add(into, start, reader.Field).WriteRaw(reader.Value);
+            if (Find(first, reader.Field).IsEmpty)
+                Add(into, start, reader.Field).WriteRaw(reader.Value);
         }
 
         return End(into, start);
     }
 
     /// <summary>Returns the content with one field replaced, or removed if <paramref name="value"/> is empty.</summary>
-    internal static ReadOnlySpan<byte> With(ReadOnlySpan<byte> content, ContentField field, ReadOnlySpan<byte> value, PooledBuffer into)
+    internal static ReadOnlySpan<byte> With(
+        ReadOnlySpan<byte> content,
+        ContentField field,
+        ReadOnlySpan<byte> value,
+        PooledBuffer into
+    )
     {
         into.Clear();
         int start = Begin(into);
-        for (var reader = new Reader(content); reader.MoveNext();)
+        for (var reader = new Reader(content); reader.MoveNext(); )
         {
-            if (reader.Field != field) Add(into, start, reader.Field).WriteRaw(reader.Value);
+            if (reader.Field != field)
+                Add(into, start, reader.Field).WriteRaw(reader.Value);
         }
 
-        if (!value.IsEmpty) Add(into, start, field).WriteRaw(value);
+        if (!value.IsEmpty)
+            Add(into, start, field).WriteRaw(value);
         return End(into, start);
     }
 
@@ -89,11 +101,13 @@ public static class JobContent
         }
 
         int stringCount = 0;
-        for (var reader = new Reader(content); reader.MoveNext();) stringCount += reader.Field.Kind == ContentKind.Text ? 1 : 0;
+        for (var reader = new Reader(content); reader.MoveNext(); )
+            stringCount += reader.Field.Kind == ContentKind.Text ? 1 : 0;
         writer.WriteMapHeader(stringCount);
-        for (var reader = new Reader(content); reader.MoveNext();)
+        for (var reader = new Reader(content); reader.MoveNext(); )
         {
-            if (reader.Field.Kind != ContentKind.Text) continue;
+            if (reader.Field.Kind != ContentKind.Text)
+                continue;
             writer.WriteInt64(reader.Field.Number);
             writer.WriteRaw(reader.Value);
         }
@@ -105,31 +119,48 @@ public static class JobContent
     internal static bool TryReadContentOrNil(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> content)
     {
         content = default;
-        if (reader.TryReadNil()) return true;
+        if (reader.TryReadNil())
+            return true;
         MessagePackReader fields = reader;
-        if (!reader.TryReadRaw(out content) || !fields.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadRaw(out content) || !fields.TryReadMapHeader(out int count))
+            return false;
         int seen = 0;
         for (; count > 0; count--)
         {
-            if (!fields.TryReadInt32(out int number) || number < 0 || number >= ContentField.All.Count || (seen & (1 << number)) != 0) return false;
+            if (
+                !fields.TryReadInt32(out int number)
+                || number < 0
+                || number >= ContentField.All.Count
+                || (seen & (1 << number)) != 0
+            )
+                return false;
             seen |= 1 << number;
-            if (!fields.TryReadContentValue(ContentField.All[number], out _)) return false;
+            if (!fields.TryReadContentValue(ContentField.All[number], out _))
+                return false;
         }
 
         return true;
     }
 
     /// <summary>Reads the next encoded value. Returns false if it is not valid for the field.</summary>
-    internal static bool TryReadContentValue(this scoped ref MessagePackReader reader, ContentField field, out ReadOnlySpan<byte> value)
+    internal static bool TryReadContentValue(
+        this scoped ref MessagePackReader reader,
+        ContentField field,
+        out ReadOnlySpan<byte> value
+    )
     {
         MessagePackReader inside = reader;
-        if (!reader.TryReadRaw(out value) || value.Length > field.MaxBytes) return false;
-        if (field.Kind == ContentKind.Text) return inside.TryReadString(out _);
+        if (!reader.TryReadRaw(out value) || value.Length > field.MaxBytes)
+            return false;
+        if (field.Kind == ContentKind.Text)
+            return inside.TryReadString(out _);
         bool isMap = field.Kind == ContentKind.Map;
-        if (!(isMap ? inside.TryReadMapHeader(out int count) : inside.TryReadArrayHeader(out count)) || count > JobLimits.MaxTags) return false;
+        if (!(isMap ? inside.TryReadMapHeader(out int count) : inside.TryReadArrayHeader(out count)) || count > JobLimits.MaxTags)
+            return false;
         for (int i = isMap ? 2 * count : count; i > 0; i--)
         {
-            if (!inside.TryReadString(out _)) return false;
+            if (!inside.TryReadString(out _))
+                return false;
         }
 
         return true;
@@ -154,7 +185,8 @@ public static class JobContent
 
         public bool MoveNext()
         {
-            if (_remaining-- <= 0) return false;
+            if (_remaining-- <= 0)
+                return false;
             bool isRead = _reader.TryReadInt32(out int number) & _reader.TryReadRaw(out ReadOnlySpan<byte> value);
             Invariant.That(isRead, "validated content can be read");
             Field = ContentField.All[number];

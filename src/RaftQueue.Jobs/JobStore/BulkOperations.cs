@@ -11,8 +11,13 @@ namespace RaftQueue.Jobs;
 /// processes them in enqueue order. Running operations are served round-robin.
 /// </summary>
 internal sealed class BulkOperations(
-    ShardState state, JobLifecycle lifecycle, CurrentJobs current, JobCommands commands, MovedJobs moved, ReadAhead readAhead)
-    : JobStorePart(state)
+    ShardState state,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    JobCommands commands,
+    MovedJobs moved,
+    ReadAhead readAhead
+) : JobStorePart(state)
 {
     /// <summary>
     /// The cost of processing one job, in points. An entry's budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/>
@@ -24,10 +29,14 @@ internal sealed class BulkOperations(
 
     public ResultCode PurgeOrRedrive(CommandType type, ReadOnlySpan<byte> body)
     {
-        if (!QueueCommand.TryRead(body, out QueueCommand command)) return ResultCode.InvalidCommand;
-        if (_queues.Find(command.Queue) is not { } queue) return ResultCode.QueueNotFound;
-        if (_operations.IsFull) return ResultCode.OperationsFull;
-        if (type == CommandType.Purge) return Accept(BeginPurge(type, queue));
+        if (!QueueCommand.TryRead(body, out QueueCommand command))
+            return ResultCode.InvalidCommand;
+        if (_queues.Find(command.Queue) is not { } queue)
+            return ResultCode.QueueNotFound;
+        if (_operations.IsFull)
+            return ResultCode.OperationsFull;
+        if (type == CommandType.Purge)
+            return Accept(BeginPurge(type, queue));
         return Accept(Begin(type, BulkAction.Retry, queue, new JobFilter { States = BitOf(JobState.Dead) }));
     }
 
@@ -37,15 +46,18 @@ internal sealed class BulkOperations(
 
     public ResultCode ApplyBulk(ReadOnlySpan<byte> body)
     {
-        if (!BulkCommand.TryRead(body, out BulkCommand command)) return ResultCode.InvalidCommand;
+        if (!BulkCommand.TryRead(body, out BulkCommand command))
+            return ResultCode.InvalidCommand;
         QueueState? queue = null;
         if (!command.Filter.Queue.IsEmpty && (queue = _queues.Find(command.Filter.Queue)) is null)
             return ResultCode.QueueNotFound;
-        if (_operations.IsFull) return ResultCode.OperationsFull;
+        if (_operations.IsFull)
+            return ResultCode.OperationsFull;
         int states = 0;
         foreach (JobState each in Enum.GetValues<JobState>())
         {
-            if (command.Filter.AllowsState(each) && command.Action.AppliesTo(each)) states |= BitOf(each);
+            if (command.Filter.AllowsState(each) && command.Action.AppliesTo(each))
+                states |= BitOf(each);
         }
 
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
@@ -56,14 +68,20 @@ internal sealed class BulkOperations(
     {
         int points = _state.Settings.OperationJobsPerEntry * JobPoints;
         int share = Math.Max(JobPoints, points / Math.Max(1, _operations.RunningCount));
-        while (points > 0 && _operations.AnyRunning) points -= RunTurn(_operations.NextTurn(), Math.Min(share, points));
+        while (points > 0 && _operations.AnyRunning)
+            points -= RunTurn(_operations.NextTurn(), Math.Min(share, points));
     }
 
     private static int BitOf(JobState state) => 1 << (int)state;
 
     /// <summary><paramref name="filter"/> must list every matching state explicitly. With no states, no job matches.</summary>
     private OperationId Begin(
-        CommandType type, BulkAction action, QueueState? queue, scoped in JobFilter filter, ReadOnlySpan<byte> target = default)
+        CommandType type,
+        BulkAction action,
+        QueueState? queue,
+        scoped in JobFilter filter,
+        ReadOnlySpan<byte> target = default
+    )
     {
         using var arguments = new PooledBuffer();
         var writer = new MessagePackWriter(arguments);
@@ -105,7 +123,8 @@ internal sealed class BulkOperations(
         // One free step for each new job keeps the scan ahead of producers. The entries that added those jobs bound this work.
         int arrivals = record.Arrivals;
         record.Arrivals = 0;
-        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--) _scan.Step(operation, filter, arrivals);
+        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--)
+            _scan.Step(operation, filter, arrivals);
 
         int spent = 0;
         while (spent < share && record.Phase != OperationPhase.Done)
@@ -115,8 +134,10 @@ internal sealed class BulkOperations(
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
             if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);
-            else if (record.Phase == OperationPhase.Scanning) spent += _scan.Step(operation, filter, share - spent);
-            else spent += End(operation);
+            else if (record.Phase == OperationPhase.Scanning)
+                spent += _scan.Step(operation, filter, share - spent);
+            else
+                spent += End(operation);
         }
 
         return spent;
@@ -125,7 +146,8 @@ internal sealed class BulkOperations(
     private int End(RunningOperation operation)
     {
         _entry.Output.OperationSteps?.Add((operation.Record.Number, 0));
-        if (operation.Record.Queue != 0) _queues.MarkDirty(_queues.At(operation.Record.Queue));
+        if (operation.Record.Queue != 0)
+            _queues.MarkDirty(_queues.At(operation.Record.Queue));
         _operations.End(operation);
         return 1;
     }
@@ -145,9 +167,12 @@ internal sealed class BulkOperations(
 
         // This is all the work of a purge or cancel. Other operations must not take a job that a purge or cancel has claimed.
         bool exists = current.TrySettleClaims(queue, next.Slot, ref job);
-        if (operation.Record.ClaimsJobs && exists) return JobPoints;
-        if (operation.Selection.TryFind(next.Sequence, out JobSelection.Entry left)) operation.Selection.Remove(left);
-        if (exists) operation.Count(TryChange(operation, queue, next.Slot, ref job));
+        if (operation.Record.ClaimsJobs && exists)
+            return JobPoints;
+        if (operation.Selection.TryFind(next.Sequence, out JobSelection.Entry left))
+            operation.Selection.Remove(left);
+        if (exists)
+            operation.Count(TryChange(operation, queue, next.Slot, ref job));
         lifecycle.TrimAfterFinish();
         return JobPoints;
     }
@@ -159,8 +184,10 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
-        if (action == BulkAction.Move) return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
-        if (!_operations.Matches(operation, job)) return false;
+        if (action == BulkAction.Move)
+            return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
+        if (!_operations.Matches(operation, job))
+            return false;
         if (action == BulkAction.Retry)
             return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
         lifecycle.Delete(queue, slot, ref job);
@@ -169,9 +196,11 @@ internal sealed class BulkOperations(
 
     private bool TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
-        if (!moved.TryMove(queue, slot, ref job, operation.Target)) return false;
+        if (!moved.TryMove(queue, slot, ref job, operation.Target))
+            return false;
         // Sending the message is the last step of a move.
-        if (!_state.IsOwn(operation.Target)) operation.Record.LastMessage = _state.Root.LastSequence;
+        if (!_state.IsOwn(operation.Target))
+            operation.Record.LastMessage = _state.Root.LastSequence;
         return true;
     }
 }

@@ -8,7 +8,8 @@ namespace RaftQueue.Jobs;
 /// Provides jobs as of the entry's timestamp, even if timers and purges have not reached them yet. Overdue transitions are
 /// applied when a command accesses the job.
 /// </summary>
-internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLifecycle lifecycle, ReadAhead readAhead) : JobStorePart(state)
+internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLifecycle lifecycle, ReadAhead readAhead)
+    : JobStorePart(state)
 {
     /// <summary>
     /// Whether more timers are due than this entry may fire. Only then can a command encounter a job with an overdue transition.
@@ -24,10 +25,14 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     {
         while (true)
         {
-            if (job.State == JobState.Leased && job.Time <= _entry.Now) lifecycle.ExpireLease(queue, slot, ref job);
-            else if (job.Has(JobFlags.Expires) && job.Time <= _entry.Now) lifecycle.ExpireJob(queue, slot, ref job);
-            else if (job.State.IsFinished() && !job.Has(JobFlags.Ghost) && job.Time <= _entry.Now) lifecycle.Evict(queue, slot, ref job);
-            else return;
+            if (job.State == JobState.Leased && job.Time <= _entry.Now)
+                lifecycle.ExpireLease(queue, slot, ref job);
+            else if (job.Has(JobFlags.Expires) && job.Time <= _entry.Now)
+                lifecycle.ExpireJob(queue, slot, ref job);
+            else if (job.State.IsFinished() && !job.Has(JobFlags.Ghost) && job.Time <= _entry.Now)
+                lifecycle.Evict(queue, slot, ref job);
+            else
+                return;
             lifecycle.TrimAfterFinish();
             if (!_jobs.TryLoad(slot, job.Sequence, out JobRecord now))
             {
@@ -43,10 +48,13 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     public bool TryTouch(long slot, ulong sequence, out JobRecord job, out QueueState queue)
     {
         queue = null!;
-        if (!_jobs.TryLoad(slot, sequence, out job) || job.Has(JobFlags.Ghost)) return false;
+        if (!_jobs.TryLoad(slot, sequence, out job) || job.Has(JobFlags.Ghost))
+            return false;
         queue = _queues.At(job.Queue);
-        if (!TrySettleClaims(queue, slot, ref job)) return false;
-        if (!IsBehind) return true;
+        if (!TrySettleClaims(queue, slot, ref job))
+            return false;
+        if (!IsBehind)
+            return true;
         Settle(queue, slot, ref job);
         return job.Sequence != 0 && !job.Has(JobFlags.Ghost);
     }
@@ -74,10 +82,12 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         {
             _operations.Deselect(operation, slot, job.Sequence);
             bool cancels = operation.Record.Action == BulkAction.Cancel;
-            if (!cancels) lifecycle.Delete(queue, slot, ref job);
+            if (!cancels)
+                lifecycle.Delete(queue, slot, ref job);
             operation.Count(isChanged: !cancels || lifecycle.TryCancel(queue, slot, ref job));
             lifecycle.TrimAfterFinish();
-            if (_jobs.TryLoad(slot, job.Sequence, out job) && !job.Has(JobFlags.Ghost)) continue;
+            if (_jobs.TryLoad(slot, job.Sequence, out job) && !job.Has(JobFlags.Ghost))
+                continue;
             job = default;
             return false;
         }
@@ -100,18 +110,22 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
-        if (slot == 0 || (!IsBehind && !_operations.AnyRunning)) return slot;
+        if (slot == 0 || (!IsBehind && !_operations.AnyRunning))
+            return slot;
         JobRecord job = _jobs.Load(slot);
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {
             TrySettleClaims(queue, slot, ref job);
             slot = _keys.Find(queue.Page.Value, key); // A key with a window is still held.
-            if (slot != 0) job = _jobs.Load(slot);
+            if (slot != 0)
+                job = _jobs.Load(slot);
         }
 
-        if (slot == 0 || !IsBehind) return slot;
+        if (slot == 0 || !IsBehind)
+            return slot;
         Settle(queue, slot, ref job);
-        if (job.Sequence != 0 && job.Has(JobFlags.KeyUntilWindow) && _jobs.Rare(job).WindowEndMs <= _entry.Now) lifecycle.EndWindow(slot);
+        if (job.Sequence != 0 && job.Has(JobFlags.KeyUntilWindow) && _jobs.Rare(job).WindowEndMs <= _entry.Now)
+            lifecycle.EndWindow(slot);
         return _keys.Find(queue.Page.Value, key);
     }
 }

@@ -13,7 +13,8 @@ namespace RaftQueue.Jobs;
 /// Moves jobs that die in a queue with a dead-letter queue, by creating a new job there. Within a shard this is atomic; otherwise
 /// the job is sent through the <see cref="Outbox"/>.
 /// </summary>
-internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
+internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views)
+    : JobStorePart(state)
 {
     /// <summary>
     /// Called after a job has died and was saved. It stays dead in its own queue if the dead-letter queue is full, if it has
@@ -21,8 +22,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// </summary>
     public void Forward(QueueState queue, long slot, ref JobRecord job)
     {
-        if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job)) return;
-        if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name))) return;
+        if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job))
+            return;
+        if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name)))
+            return;
         if (!_state.IsOwn(name))
         {
             // The message is a copy, so that it outlives a deletion of the job. The outbox determines the target shard.
@@ -37,8 +40,12 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         var writer = new MessagePackWriter(written);
         default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.FieldCount);
         WriteContent(writer, name, slot, job);
-        Invariant.That(DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter), "a dead letter that was just encoded can be read");
-        if (TryDeliver(letter, out JobReference target)) lifecycle.Retain(queue, slot, ref job, JobState.Cancelled, job.Time, target);
+        Invariant.That(
+            DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter),
+            "a dead letter that was just encoded can be read"
+        );
+        if (TryDeliver(letter, out JobReference target))
+            lifecycle.Retain(queue, slot, ref job, JobState.Cancelled, job.Time, target);
     }
 
     /// <summary>Writes the dead job as a <see cref="DeadLetterCommand"/> for the named queue, without the envelope.</summary>
@@ -68,8 +75,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// </summary>
     public ResultCode ApplyDeadLetter(ReadOnlySpan<byte> body)
     {
-        if (!DeadLetterCommand.TryRead(body, out DeadLetterCommand letter)) return ResultCode.InvalidCommand;
-        if (TryDeliver(letter, out JobReference target) && _entry.NeedsResult) target.Write(new MessagePackWriter(_entry.Reply));
+        if (!DeadLetterCommand.TryRead(body, out DeadLetterCommand letter))
+            return ResultCode.InvalidCommand;
+        if (TryDeliver(letter, out JobReference target) && _entry.NeedsResult)
+            target.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;
     }
 
@@ -78,13 +87,15 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     {
         target = default;
         QueueState? queue = _queues.Find(letter.Queue);
-        ResultCode code = queue is null && _queues.Count >= _state.Settings.MaxQueues ? ResultCode.TooManyQueues
+        ResultCode code =
+            queue is null && _queues.Count >= _state.Settings.MaxQueues ? ResultCode.TooManyQueues
             : _state.IsFull ? ResultCode.StateFull
             : queue is { Settings.MaxJobs: { } maxJobs } && queue.Unfinished >= maxJobs ? ResultCode.QueueFull
             : ResultCode.Ok;
         _entry.MixOutcome((ulong)code);
         _entry.Output.MoveCodes.Add(code);
-        if (code != ResultCode.Ok) return false;
+        if (code != ResultCode.Ok)
+            return false;
         queue ??= _queues.Create(letter.Queue);
         JobSpec spec = letter.Job;
         using var content = new PooledBuffer();
@@ -109,7 +120,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// </summary>
     private BlobRef CopyAttempts(scoped in DeadLetterCommand letter, int district)
     {
-        if (letter.AttemptCount == 0) return BlobRef.None;
+        if (letter.AttemptCount == 0)
+            return BlobRef.None;
         _jobs.Run.Load(BlobRef.None);
         MessagePackReader attempts = letter.Attempts;
         for (int i = 0; i < letter.AttemptCount; i++)
@@ -126,9 +138,17 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// <summary>Records that another shard accepted the job, or rejected it, in which case the job stays dead here.</summary>
     public void CompleteDelivery(QueueState queue, long slot, ref JobRecord job, scoped in JobReference target)
     {
-        lifecycle.Retain(queue, slot, ref job, target.IsNone ? JobState.Dead : JobState.Cancelled, _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs), target);
+        lifecycle.Retain(
+            queue,
+            slot,
+            ref job,
+            target.IsNone ? JobState.Dead : JobState.Cancelled,
+            _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs),
+            target
+        );
         // Notifies dependents that were added after the job died.
-        if (!target.IsNone) _state.Dependencies.JobLost(job.Sequence, _entry.Now);
+        if (!target.IsNone)
+            _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         lifecycle.TrimAfterFinishIn(queue);
     }
 }

@@ -8,8 +8,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>Creates jobs, which includes applying defaults, enforcing unique keys and replacing the holder of a key.</summary>
-internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, Dependents dependents, ViewWriter views)
-    : JobStorePart(state), IDisposable
+internal sealed class Enqueues(
+    ShardState state,
+    StateChanges states,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    Dependents dependents,
+    ViewWriter views
+) : JobStorePart(state), IDisposable
 {
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
@@ -25,26 +31,36 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     /// <param name="scheduledForMs">The scheduled time of that run.</param>
     public ResultCode Apply(ReadOnlySpan<byte> body, byte[]? schedule = null, long scheduledForMs = 0)
     {
-        if (!EnqueueCommand.TryRead(body, out EnqueueCommand command)) return ResultCode.InvalidCommand;
+        if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
+            return ResultCode.InvalidCommand;
         QueueState? queue = _queues.Find(command.Queue);
-        if (queue is null && _queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
-        if (_state.IsFull) return ResultCode.StateFull;
-        if (command.HasReject && HasUniqueConflict(queue, command)) return ResultCode.UniqueConflict;
-        if (queue is not null && CheckCapacity(queue, command) is not ResultCode.Ok and var full) return full;
-        if (command.HasDependencies && IsAnyMissing(command)) return ResultCode.JobNotFound;
+        if (queue is null && _queues.Count >= _state.Settings.MaxQueues)
+            return ResultCode.TooManyQueues;
+        if (_state.IsFull)
+            return ResultCode.StateFull;
+        if (command.HasReject && HasUniqueConflict(queue, command))
+            return ResultCode.UniqueConflict;
+        if (queue is not null && CheckCapacity(queue, command) is not ResultCode.Ok and var full)
+            return full;
+        if (command.HasDependencies && IsAnyMissing(command))
+            return ResultCode.JobNotFound;
 
         queue ??= _queues.Create(command.Queue);
         _queues.MarkDirty(queue);
         var writer = new MessagePackWriter(_entry.Reply);
-        if (_entry.NeedsResult && !command.Single) writer.WriteArrayHeader(command.Count);
-        if (command.HasDependencies) FindReferenced(command);
+        if (_entry.NeedsResult && !command.Single)
+            writer.WriteArrayHeader(command.Count);
+        if (command.HasDependencies)
+            FindReferenced(command);
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             Enqueue(queue, ref spec, schedule, scheduledForMs, out bool isNew, out bool? replaced);
-            if (_entry.NeedsResult) WriteResult(writer, command.Single, isNew, replaced);
-            if (command.HasDependencies) _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
+            if (_entry.NeedsResult)
+                WriteResult(writer, command.Single, isNew, replaced);
+            if (command.HasDependencies)
+                _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
         }
 
         _earlier.Clear();
@@ -61,14 +77,22 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         return LastSlot;
     }
 
-    private void Enqueue(QueueState queue, scoped ref JobSpec spec, byte[]? schedule, long scheduledForMs, out bool isNew, out bool? replaced)
+    private void Enqueue(
+        QueueState queue,
+        scoped ref JobSpec spec,
+        byte[]? schedule,
+        long scheduledForMs,
+        out bool isNew,
+        out bool? replaced
+    )
     {
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         long holder = key.IsEmpty ? 0 : current.FindHolder(queue, key);
         isNew = holder == 0;
         replaced = null;
-        if (!isNew && spec.OnConflict == ConflictChoice.Replace) replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs);
+        if (!isNew && spec.OnConflict == ConflictChoice.Replace)
+            replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs);
         LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
@@ -91,9 +115,12 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
 
         writer.WriteBool(isNew);
         writer.WriteBool(!isNew);
-        if (replaced is { } known) writer.WriteBool(known);
-        else writer.WriteNil();
-        if (single) views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.MaxInlineBytes);
+        if (replaced is { } known)
+            writer.WriteBool(known);
+        else
+            writer.WriteNil();
+        if (single)
+            views.WriteJob(writer, LastSlot, job, JobParts.Run, JobLimits.MaxInlineBytes);
     }
 
     /// <summary>
@@ -101,23 +128,28 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     /// </summary>
     private ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
     {
-        if (!spec.UniqueKey.IsEmpty) return spec.UniqueKey;
-        if (queue is null || queue.Settings.UniqueBy.Count == 0) return default;
+        if (!spec.UniqueKey.IsEmpty)
+            return spec.UniqueKey;
+        if (queue is null || queue.Settings.UniqueBy.Count == 0)
+            return default;
         return _derivedKey.Derive(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
     }
 
     /// <summary>Finds the jobs whose unique key conflicts reject the batch, and writes them as its result.</summary>
     private bool HasUniqueConflict(QueueState? queue, scoped in EnqueueCommand command)
     {
-        if (command.Count > _batchHashes.Length) _batchHashes = new ulong[command.Count];
+        if (command.Count > _batchHashes.Length)
+            _batchHashes = new ulong[command.Count];
         uint page = queue?.Page.Value ?? 0;
         var writer = new MessagePackWriter(_entry.Reply);
         for (int pass = 0, rejections = 0; pass < 2; pass++)
         {
             if (pass == 1)
             {
-                if (rejections == 0) return false;
-                if (_entry.NeedsResult) writer.WriteArrayHeader(rejections);
+                if (rejections == 0)
+                    return false;
+                if (_entry.NeedsResult)
+                    writer.WriteArrayHeader(rejections);
             }
 
             MessagePackReader jobs = command.Jobs;
@@ -126,11 +158,15 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
                 Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
                 ReadOnlySpan<byte> key = KeyOf(queue, spec);
                 _batchHashes[i] = key.IsEmpty ? 0 : _keys.HashOf(page, key);
-                if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty) continue;
+                if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty)
+                    continue;
                 long holder = queue is null ? 0 : current.FindHolder(queue, key);
-                if (holder == 0 && !IsTakenEarlier(queue, command, i, key)) continue;
-                if (pass == 0) rejections++;
-                else if (_entry.NeedsResult) WriteRejection(writer, i, holder);
+                if (holder == 0 && !IsTakenEarlier(queue, command, i, key))
+                    continue;
+                if (pass == 0)
+                    rejections++;
+                else if (_entry.NeedsResult)
+                    WriteRejection(writer, i, holder);
             }
         }
 
@@ -145,13 +181,18 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (spec.DependsOn.IsEmpty) continue;
-            if (spec.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), spec)) continue;
-            if (dependents.IsAnyMissing(spec.DependsOn, i, out Dependency missing)) rows.Add((i, missing));
+            if (spec.DependsOn.IsEmpty)
+                continue;
+            if (spec.OnConflict != ConflictChoice.Replace && IsHeld(_queues.Find(command.Queue), spec))
+                continue;
+            if (dependents.IsAnyMissing(spec.DependsOn, i, out Dependency missing))
+                rows.Add((i, missing));
         }
 
-        if (rows.Count == 0) return false;
-        if (!_entry.NeedsResult) return true;
+        if (rows.Count == 0)
+            return false;
+        if (!_entry.NeedsResult)
+            return true;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(rows.Count);
         foreach ((int index, Dependency missing) in rows)
@@ -172,9 +213,10 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            for (var each = new DependencyList(spec.DependsOn); each.MoveNext();)
+            for (var each = new DependencyList(spec.DependsOn); each.MoveNext(); )
             {
-                if (each.Current.Slot == 0) _referenced.Add(each.Current.EarlierJob);
+                if (each.Current.Slot == 0)
+                    _referenced.Add(each.Current.EarlierJob);
             }
         }
     }
@@ -191,12 +233,14 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     private bool IsTakenEarlier(QueueState? queue, scoped in EnqueueCommand command, int index, scoped ReadOnlySpan<byte> key)
     {
         ReadOnlySpan<ulong> earlier = _batchHashes.AsSpan(0, index);
-        if (!earlier.Contains(_batchHashes[index])) return false;
+        if (!earlier.Contains(_batchHashes[index]))
+            return false;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < index; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (earlier[i] == _batchHashes[index] && KeyOf(queue, spec).SequenceEqual(key)) return true;
+            if (earlier[i] == _batchHashes[index] && KeyOf(queue, spec).SequenceEqual(key))
+                return true;
         }
 
         return false;
@@ -218,7 +262,9 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         writer.WriteInt64(holder);
     }
 
-    /// <summary>Creates a dead letter or a moved job, which shows its unique key and never holds it, not even after a retry.</summary>
+    /// <summary>
+    /// Creates a dead letter or a moved job, which shows its unique key and never holds it, not even after a retry.
+    /// </summary>
     public long CreateCopy(QueueState queue, scoped JobSpec spec)
     {
         (spec.UniqueUntil, spec.UniqueWindowMs) = (UniqueUntil.Window, 0);
@@ -263,29 +309,44 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         if (!spec.DependsOn.IsEmpty)
         {
             bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
-            rare.DependsOn = dependents.Link(id, default, dependents.Resolve(spec.DependsOn, _earlier), runsAfterFailure, out end);
+            rare.DependsOn = dependents.Link(
+                id,
+                default,
+                dependents.Resolve(spec.DependsOn, _earlier),
+                runsAfterFailure,
+                out end
+            );
         }
 
-        if (!rare.Group.IsEmpty) job.Set(JobFlags.Grouped);
-        if (!rare.Schedule.IsEmpty) job.Set(JobFlags.FromSchedule);
-        if (!key.IsEmpty) TakeKey(queue, slot, ref job, spec, ref rare);
+        if (!rare.Group.IsEmpty)
+            job.Set(JobFlags.Grouped);
+        if (!rare.Schedule.IsEmpty)
+            job.Set(JobFlags.FromSchedule);
+        if (!key.IsEmpty)
+            TakeKey(queue, slot, ref job, spec, ref rare);
         _jobs.SetRare(ref job, rare, district);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
         _state.Recent.Now.Enqueued++;
         bool isBlocked = end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job));
-        if (isBlocked) states.Await(queue, slot, ref job);
-        else states.Wait(queue, slot, ref job, retry: false);
+        if (isBlocked)
+            states.Await(queue, slot, ref job);
+        else
+            states.Wait(queue, slot, ref job, retry: false);
         _entry.Output.Created?.Add(id);
-        if (end is not { } state) return slot;
-        if (!spec.Error.IsEmpty) job.Run = RecordImportedError(spec.Error, district);
+        if (end is not { } state)
+            return slot;
+        if (!spec.Error.IsEmpty)
+            job.Run = RecordImportedError(spec.Error, district);
         // Keeps the job out of the dead-letter queue.
-        if (_referenced.Contains(_earlier.Count)) dependents.Hold(id, durationMs: 0);
+        if (_referenced.Contains(_earlier.Count))
+            dependents.Hold(id, durationMs: 0);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
         return slot;
     }
 
-    private bool HasUnmetDependencies(in JobRecord job) => _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
+    private bool HasUnmetDependencies(in JobRecord job) =>
+        _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
     /// <summary>Records the error of an imported dead job as an attempt that precedes its first one here.</summary>
     private BlobRef RecordImportedError(ReadOnlySpan<byte> error, int district)
@@ -329,10 +390,12 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
     {
         JobRecord job = _jobs.Load(slot);
-        if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked)) return false;
+        if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
+            return false;
         List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
-        if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure)) return false;
+        if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
+            return false;
         JobState? end = null;
         byte[]? dependsOn = null;
         if (added is { Count: > 0 })
@@ -342,7 +405,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         }
 
         states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0) states.Groups.LeaveGroup(queue, slot, ref job);
+        if (job.Attempt == 0)
+            states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
         job.RunAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         int district = _state.DistrictOf(job.RunAt);
@@ -353,18 +417,24 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         rare.Content = spec.Content;
         rare.Schedule = schedule;
         rare.ScheduledForMs = scheduledForMs;
-        if (dependsOn is not null) rare.DependsOn = dependsOn;
+        if (dependsOn is not null)
+            rare.DependsOn = dependsOn;
         _jobs.SetRare(ref job, rare, district);
         job.Clear(JobFlags.FromSchedule);
-        if (schedule is not null) job.Set(JobFlags.FromSchedule);
+        if (schedule is not null)
+            job.Set(JobFlags.FromSchedule);
         states.CountForSchedule(job, 1);
         job.Priority = (byte)(spec.Priority ?? 0);
         JobLifecycle.InvalidateExpiredToken(ref job);
-        if (!job.Has(JobFlags.Started)) states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
+        if (!job.Has(JobFlags.Started))
+            states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         job.Version++;
-        if (dependsOn is not null && HasUnmetDependencies(job)) states.Await(queue, slot, ref job);
-        else states.Wait(queue, slot, ref job, retry: false);
-        if (end is { } state) lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
+        if (dependsOn is not null && HasUnmetDependencies(job))
+            states.Await(queue, slot, ref job);
+        else
+            states.Wait(queue, slot, ref job, retry: false);
+        if (end is { } state)
+            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
         return true;
     }
 
@@ -375,7 +445,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     /// </summary>
     public int RequiredCapacity(scoped in EnqueueCommand command)
     {
-        if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue) return 0;
+        if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue)
+            return 0;
         int created = CountNew(queue, command, isReadOnly: true);
         return created <= queue.Settings.MaxJobs ? created : 0;
     }
@@ -383,9 +454,11 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
     /// <summary>Checks whether the queue has capacity for the new jobs in a command.</summary>
     private ResultCode CheckCapacity(QueueState queue, scoped in EnqueueCommand command)
     {
-        if (queue.Settings.MaxJobs is not { } maxJobs || queue.Unfinished + command.Count <= maxJobs) return ResultCode.Ok;
+        if (queue.Settings.MaxJobs is not { } maxJobs || queue.Unfinished + command.Count <= maxJobs)
+            return ResultCode.Ok;
         int created = CountNew(queue, command, isReadOnly: false);
-        if (created == 0 || queue.Unfinished + created <= maxJobs) return ResultCode.Ok;
+        if (created == 0 || queue.Unfinished + created <= maxJobs)
+            return ResultCode.Ok;
         return created > maxJobs ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
@@ -398,7 +471,8 @@ internal sealed class Enqueues(ShardState state, StateChanges states, JobLifecyc
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             ReadOnlySpan<byte> key = KeyOf(queue, spec);
-            if (key.IsEmpty || (isReadOnly ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0) created++;
+            if (key.IsEmpty || (isReadOnly ? _keys.Find(queue.Page.Value, key) : current.FindHolder(queue, key)) == 0)
+                created++;
         }
 
         return created;

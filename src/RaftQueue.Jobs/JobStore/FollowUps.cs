@@ -9,7 +9,8 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Enqueues follow-up jobs atomically when another job ends. Those for other shards are sent through the <see cref="Outbox"/>.
 /// </summary>
-internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents) : JobStorePart(state)
+internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
+    : JobStorePart(state)
 {
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
@@ -24,21 +25,29 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         HashSet<ulong>? keys = null;
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
         {
-            if (!_state.IsOwn(each.Current.Queue)) continue;
-            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: 0, out _)) return ResultCode.JobNotFound;
+            if (!_state.IsOwn(each.Current.Queue))
+                continue;
+            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: 0, out _))
+                return ResultCode.JobNotFound;
             ReadOnlySpan<byte> key = each.Current.Job.UniqueKey;
-            bool isTaken = !key.IsEmpty && !(keys ??= []).Add(SplitMix64.Mix(StableHash.Hash64(each.Current.Queue)) ^ StableHash.Hash64(key));
+            bool isTaken =
+                !key.IsEmpty
+                && !(keys ??= []).Add(SplitMix64.Mix(StableHash.Hash64(each.Current.Queue)) ^ StableHash.Hash64(key));
             bool rejects = each.Current.Job.OnConflict == ConflictChoice.Reject && !key.IsEmpty;
-            if (isTaken && rejects) return ResultCode.UniqueConflict;
+            if (isTaken && rejects)
+                return ResultCode.UniqueConflict;
             if (_queues.Find(each.Current.Queue) is not { } queue)
             {
-                if (_queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
+                if (_queues.Count >= _state.Settings.MaxQueues)
+                    return ResultCode.TooManyQueues;
                 continue;
             }
 
-            if (!rejects) continue;
+            if (!rejects)
+                continue;
             long holder = current.FindHolder(queue, key);
-            if (holder != 0 && holder != succeeding) return ResultCode.UniqueConflict;
+            if (holder != 0 && holder != succeeding)
+                return ResultCode.UniqueConflict;
         }
 
         return ResultCode.Ok;
@@ -50,13 +59,15 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// </summary>
     public void HoldDependencies(ReadOnlySpan<byte> followUps)
     {
-        for (var each = new FollowUp.Reader(followUps); each.MoveNext();)
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
-            if (each.Current.Job.DependsOn.IsEmpty) continue;
+            if (each.Current.Job.DependsOn.IsEmpty)
+                continue;
             long durationMs = _state.IsOwn(each.Current.Queue) ? 0 : JobLimits.DependencyHoldMs;
             foreach (JobId id in dependents.Resolve(each.Current.Job.DependsOn, earlier: []))
             {
-                if (_state.TryFind(id, out _)) dependents.Hold(id, durationMs);
+                if (_state.TryFind(id, out _))
+                    dependents.Hold(id, durationMs);
             }
         }
     }
@@ -64,22 +75,27 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// <summary>Enqueues the follow-ups and writes the id of each, or nil for one in another shard.</summary>
     public void Enqueue(ReadOnlySpan<byte> followUps, in MessagePackWriter writer)
     {
-        if (followUps.IsEmpty) return;
+        if (followUps.IsEmpty)
+            return;
         Span<byte> id = stackalloc byte[JobId.TextLength];
         var each = new FollowUp.Reader(followUps);
-        if (_entry.NeedsResult) writer.WriteArrayHeader(each.Count);
+        if (_entry.NeedsResult)
+            writer.WriteArrayHeader(each.Count);
         bool areAllLocal = true;
         while (each.MoveNext())
         {
             bool isLocal = _state.IsOwn(each.Current.Queue);
             areAllLocal &= isLocal;
             long slot = isLocal ? EnqueueOne(ref each.Current) : 0;
-            if (!_entry.NeedsResult) continue;
-            if (isLocal) new JobId(_jobs.Load(slot).Sequence, _state.Shard, slot).Format(id);
+            if (!_entry.NeedsResult)
+                continue;
+            if (isLocal)
+                new JobId(_jobs.Load(slot).Sequence, _state.Shard, slot).Format(id);
             writer.WriteStringOrNil(isLocal ? id : default);
         }
 
-        if (!areAllLocal) Send(followUps);
+        if (!areAllLocal)
+            Send(followUps);
     }
 
     /// <summary>
@@ -87,8 +103,10 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
-        if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command)) return ResultCode.InvalidCommand;
-        for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext();) EnqueueOne(ref each.Current);
+        if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
+            return ResultCode.InvalidCommand;
+        for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
+            EnqueueOne(ref each.Current);
         return ResultCode.Ok;
     }
 
@@ -103,9 +121,10 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     private void Send(ReadOnlySpan<byte> followUps)
     {
         var shards = new SortedSet<ushort>();
-        for (var each = new FollowUp.Reader(followUps); each.MoveNext();)
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
-            if (!_state.IsOwn(each.Current.Queue)) shards.Add(_state.ShardOf(each.Current.Queue).Value);
+            if (!_state.IsOwn(each.Current.Queue))
+                shards.Add(_state.ShardOf(each.Current.Queue).Value);
         }
 
         foreach (ushort shard in shards)
@@ -114,11 +133,13 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             var writer = new MessagePackWriter(body);
             writer.WriteArrayHeader(ushort.MaxValue);
             int count = 0;
-            for (var each = new FollowUp.Reader(followUps); each.MoveNext();)
+            for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
             {
-                if (_state.ShardOf(each.Current.Queue).Value != shard) continue;
+                if (_state.ShardOf(each.Current.Queue).Value != shard)
+                    continue;
                 ref JobSpec job = ref each.Current.Job;
-                if (job.DelayMs is not null) (job.RunAtMs, job.DelayMs) = (_entry.DueTime(job.DelayMs, null), null);
+                if (job.DelayMs is not null)
+                    (job.RunAtMs, job.DelayMs) = (_entry.DueTime(job.DelayMs, null), null);
                 FollowUp.WriteStart(writer, each.Current.Queue);
                 job.Write(writer);
                 count++;

@@ -5,33 +5,50 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>The commands on a single job: cancel, retry, and update of a job that is not leased.</summary>
-internal sealed class JobCommands(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, ViewWriter views) : JobStorePart(state)
+internal sealed class JobCommands(
+    ShardState state,
+    StateChanges states,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    ViewWriter views
+) : JobStorePart(state)
 {
     public ResultCode ApplyCancelOrRetry(CommandType type, ReadOnlySpan<byte> body)
     {
-        if (!CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand command)) return ResultCode.InvalidCommand;
-        if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue)) return ResultCode.JobNotFound;
-        if (command.IfVersion is { } version && version != _state.VersionOf(job)) return ResultCode.VersionMismatch;
+        if (!CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand command))
+            return ResultCode.InvalidCommand;
+        if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue))
+            return ResultCode.JobNotFound;
+        if (command.IfVersion is { } version && version != _state.VersionOf(job))
+            return ResultCode.VersionMismatch;
         if (type == CommandType.Cancel)
         {
-            if (job.State is JobState.Succeeded or JobState.Dead) return ResultCode.WrongState;
-            if (job.EndedByDependency) ConfirmCancellation(command.Slot, ref job);
-            else lifecycle.TryCancel(queue, command.Slot, ref job);
+            if (job.State is JobState.Succeeded or JobState.Dead)
+                return ResultCode.WrongState;
+            if (job.EndedByDependency)
+                ConfirmCancellation(command.Slot, ref job);
+            else
+                lifecycle.TryCancel(queue, command.Slot, ref job);
         }
         else if (job.State != JobState.Blocked) // Retrying its dependency may already have revived it.
         {
-            if (!job.State.IsFinished()) return ResultCode.WrongState;
+            if (!job.State.IsFinished())
+                return ResultCode.WrongState;
             ResultCode code = TryRetry(queue, command.Slot, command.Sequence);
-            if (code != ResultCode.Ok) return code;
+            if (code != ResultCode.Ok)
+                return code;
         }
 
         _entry.MixOutcome(command.Sequence);
-        if (_entry.NeedsResult) views.WriteJobResult(command.Slot);
+        if (_entry.NeedsResult)
+            views.WriteJobResult(command.Slot);
         lifecycle.TrimAfterFinish();
         return ResultCode.Ok;
     }
 
-    /// <summary>A job that was cancelled with its dependency is now cancelled on request, so it does not return with that dependency.</summary>
+    /// <summary>
+    /// A job that was cancelled with its dependency is now cancelled on request, so it does not return with that dependency.
+    /// </summary>
     private void ConfirmCancellation(long slot, ref JobRecord job)
     {
         job.Reason = JobReason.None;
@@ -50,14 +67,18 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
         UnmetDependency unmet = _state.Dependencies.Unmet.Worst(sequence, out _);
-        if (!rare.MovedTo.IsNone || unmet == UnmetDependency.Lost) return ResultCode.WrongState;
-        bool takesKey = !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
+        if (!rare.MovedTo.IsNone || unmet == UnmetDependency.Lost)
+            return ResultCode.WrongState;
+        bool takesKey =
+            !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
         if (takesKey)
         {
             byte[] key = rare.UniqueKey.ToArray();
-            if (current.FindHolder(queue, key) != 0) return ResultCode.UniqueConflict;
+            if (current.FindHolder(queue, key) != 0)
+                return ResultCode.UniqueConflict;
             // Settling a previous holder of the key may have evicted this job.
-            if (!_jobs.TryLoad(slot, sequence, out job)) return ResultCode.JobNotFound;
+            if (!_jobs.TryLoad(slot, sequence, out job))
+                return ResultCode.JobNotFound;
             _keys.RemoveFormerHolder(queue.Page.Value, key, slot);
             job.Clear(JobFlags.HadKey);
             _keys.Acquire(queue.Page.Value, key, slot);
@@ -80,19 +101,26 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         rare = _jobs.Rare(job);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
-        if (unmet != UnmetDependency.None) states.Await(queue, slot, ref job);
-        else states.Wait(queue, slot, ref job, retry: false);
+        if (unmet != UnmetDependency.None)
+            states.Await(queue, slot, ref job);
+        else
+            states.Wait(queue, slot, ref job, retry: false);
         return ResultCode.Ok;
     }
 
     public ResultCode ApplyChange(ReadOnlySpan<byte> body)
     {
-        if (!ChangeCommand.TryRead(body, out ChangeCommand command)) return ResultCode.InvalidCommand;
-        if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue)) return ResultCode.JobNotFound;
-        if (command.IfVersion is { } version && version != _state.VersionOf(job)) return ResultCode.VersionMismatch;
+        if (!ChangeCommand.TryRead(body, out ChangeCommand command))
+            return ResultCode.InvalidCommand;
+        if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue))
+            return ResultCode.JobNotFound;
+        if (command.IfVersion is { } version && version != _state.VersionOf(job))
+            return ResultCode.VersionMismatch;
         bool isTimed = command.Fields.HasFlag(ChangedFields.Schedule);
-        if (job.State == JobState.Leased || job.IsMoveInFlight || (isTimed && job.State.IsFinished())) return ResultCode.WrongState;
-        if (command.Fields.HasFlag(ChangedFields.Payload) && _state.IsFull) return ResultCode.StateFull;
+        if (job.State == JobState.Leased || job.IsMoveInFlight || (isTimed && job.State.IsFinished()))
+            return ResultCode.WrongState;
+        if (command.Fields.HasFlag(ChangedFields.Payload) && _state.IsFull)
+            return ResultCode.StateFull;
 
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
@@ -100,21 +128,30 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
         ChangeContent(command.Slot, ref job, command.Fields, spec);
         job.Version++;
         int priority = command.Fields.HasFlag(ChangedFields.Priority) ? spec.Priority ?? 0 : job.Priority;
-        if (isTimed) ChangeSchedule(queue, command.Slot, ref job, priority, _entry.DueTime(spec.DelayMs, spec.RunAtMs));
-        else ChangePriority(queue, command.Slot, ref job, priority);
+        if (isTimed)
+            ChangeSchedule(queue, command.Slot, ref job, priority, _entry.DueTime(spec.DelayMs, spec.RunAtMs));
+        else
+            ChangePriority(queue, command.Slot, ref job, priority);
         _entry.MixOutcome(command.Sequence);
-        if (_entry.NeedsResult) views.WriteJobResult(command.Slot);
+        if (_entry.NeedsResult)
+            views.WriteJobResult(command.Slot);
         return ResultCode.Ok;
     }
 
     private void ChangeContent(long slot, ref JobRecord job, ChangedFields fields, scoped in JobSpec spec)
     {
-        if (!fields.HasFlag(ChangedFields.Payload) && !fields.HasFlag(ChangedFields.Tags)) return;
+        if (!fields.HasFlag(ChangedFields.Payload) && !fields.HasFlag(ChangedFields.Tags))
+            return;
         int district = _jobs.DistrictOf(slot);
         RareFields rare = _jobs.Rare(job);
         using var changed = new PooledBuffer();
         if (fields.HasFlag(ChangedFields.Tags))
-            rare.Content = JobContent.With(rare.Content, ContentField.Tags, JobContent.Find(spec.Content, ContentField.Tags), changed);
+            rare.Content = JobContent.With(
+                rare.Content,
+                ContentField.Tags,
+                JobContent.Find(spec.Content, ContentField.Tags),
+                changed
+            );
         if (fields.HasFlag(ChangedFields.Payload))
         {
             rare.ContentType = spec.ContentType;
@@ -129,12 +166,15 @@ internal sealed class JobCommands(ShardState state, StateChanges states, JobLife
     private void ChangeSchedule(QueueState queue, long slot, ref JobRecord job, int priority, long runAt)
     {
         states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0) states.Groups.LeaveGroup(queue, slot, ref job);
+        if (job.Attempt == 0)
+            states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;
         job.RunAt = runAt;
-        if (job.LastEnd == LeaseEnd.Expiry) job.Time = runAt; // A late release then returns the job for that time.
-        if (!job.Has(JobFlags.Started)) states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);
+        if (job.LastEnd == LeaseEnd.Expiry)
+            job.Time = runAt; // A late release then returns the job for that time.
+        if (!job.Has(JobFlags.Started))
+            states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);
         states.Wait(queue, slot, ref job, retry: false);
     }
 

@@ -16,7 +16,8 @@ internal static class JobCopies
     public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
     {
         byte[] payload = new byte[job.Payload.Length];
-        if (!job.Payload.IsNone) jobs.Blobs.Read(job.Payload, payload);
+        if (!job.Payload.IsNone)
+            jobs.Blobs.Read(job.Payload, payload);
         RareFields rare = jobs.Rare(job);
         ProducerSettings own = job.ProducerSettings;
         return new JobSpec

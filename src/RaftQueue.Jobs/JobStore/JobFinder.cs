@@ -40,16 +40,27 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     {
         _pages.BeginStep();
         QueueState? queue = null;
-        if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null) return 0;
-        var search = new Search { Filter = filter, After = after, Before = before, Into = into, ColdReads = _pages.Counters.ColdReads };
-        if (from > 0) return ScanSlots(ref search, queue, from);
+        if (!filter.Queue.IsEmpty && (queue = _queues.Find(filter.Queue)) is null)
+            return 0;
+        var search = new Search
+        {
+            Filter = filter,
+            After = after,
+            Before = before,
+            Into = into,
+            ColdReads = _pages.Counters.ColdReads,
+        };
+        if (from > 0)
+            return ScanSlots(ref search, queue, from);
         if (from > -MaxIndexedAttempts && CanUseIndexes(search, queue))
         {
             int begin = into.Length;
             ScanIndexes(ref search, queue);
-            if (!IsOverBudget(search)) return 0;
+            if (!IsOverBudget(search))
+                return 0;
             into.Truncate(begin);
-            if (search.Examined <= MaxIndexedJobs) return from - 1;
+            if (search.Examined <= MaxIndexedJobs)
+                return from - 1;
         }
 
         return ScanSlots(ref search, queue, from: 0);
@@ -59,7 +70,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (!_state.TryFind(id, out JobRecord job) || !Matches(filter, job)) return false;
+        if (!_state.TryFind(id, out JobRecord job) || !Matches(filter, job))
+            return false;
         views.WriteJob(writer, id.Slot, job, parts);
         return true;
     }
@@ -67,10 +79,11 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private long ScanSlots(scoped ref Search search, QueueState? queue, long from)
     {
         long last = Math.Min(from + SlotsPerStep, _jobs.HighWater);
-        for (long slot = from; (slot = _jobs.Next(slot, last)) != 0;)
+        for (long slot = from; (slot = _jobs.Next(slot, last)) != 0; )
         {
             Examine(ref search, queue, slot);
-            if (slot % PagesPerStep == 0 && IsSlow(search)) return slot;
+            if (slot % PagesPerStep == 0 && IsSlow(search))
+                return slot;
         }
 
         return last < _jobs.HighWater ? last : 0;
@@ -86,14 +99,21 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         search.Examined++;
         JobRecord job = _jobs.Load(slot);
         var position = new ListedJob(job.CreatedAt, job.Sequence, slot);
-        bool isCandidate = !job.Has(JobFlags.Ghost) && (queue is null ? !_queues.At(job.Queue).IsDeleted : queue.Page.Value == job.Queue);
-        if (isCandidate && search.After.IsOlderThan(position) && position.IsOlderThan(search.Before) && Matches(search.Filter, job))
+        bool isCandidate =
+            !job.Has(JobFlags.Ghost) && (queue is null ? !_queues.At(job.Queue).IsDeleted : queue.Page.Value == job.Queue);
+        if (
+            isCandidate
+            && search.After.IsOlderThan(position)
+            && position.IsOlderThan(search.Before)
+            && Matches(search.Filter, job)
+        )
             search.Into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<ListedJob>(in position)));
         return job;
     }
 
     /// <summary>Checks every criterion except the queue, which never changes for a job.</summary>
-    private bool Matches(scoped in JobFilter filter, in JobRecord job) => filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
+    private bool Matches(scoped in JobFilter filter, in JobRecord job) =>
+        filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
 
     /// <summary>
     /// Estimates whether <see cref="ScanIndexes"/> can visit all candidates within its limit. Also returns true if estimating is
@@ -103,14 +123,17 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     {
         JobFilter filter = search.Filter;
         _ofKey.Clear();
-        _isKeyKnown = queue is not null && !filter.UniqueKey.IsEmpty && _keys.TryFindAll(queue.Page.Value, filter.UniqueKey, _ofKey);
-        if (_isKeyKnown) return true;
+        _isKeyKnown =
+            queue is not null && !filter.UniqueKey.IsEmpty && _keys.TryFindAll(queue.Page.Value, filter.UniqueKey, _ofKey);
+        if (_isKeyKnown)
+            return true;
         bool isGroup = queue is not null && !filter.Group.IsEmpty;
         long count = 0;
         for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= MaxIndexedJobs && !IsSlow(search); i++)
         {
             for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
-                if (CanMatch(filter, stage) && !(isGroup && IsInGroups(stage))) count += CountOf(queue ?? _queues[i], stage);
+                if (CanMatch(filter, stage) && !(isGroup && IsInGroups(stage)))
+                    count += CountOf(queue ?? _queues[i], stage);
         }
 
         return count <= MaxIndexedJobs;
@@ -121,17 +144,20 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     {
         if (_isKeyKnown)
         {
-            foreach (long slot in _ofKey) Examine(ref search, queue, slot);
+            foreach (long slot in _ofKey)
+                Examine(ref search, queue, slot);
             return;
         }
 
         bool isGroup = queue is not null && !search.Filter.Group.IsEmpty;
-        if (isGroup) ScanGroup(ref search, queue!);
+        if (isGroup)
+            ScanGroup(ref search, queue!);
         for (int i = 0; i < (queue is null ? _queues.Count : 1) && !IsOverBudget(search); i++)
         {
             for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
             {
-                if (!CanMatch(search.Filter, stage) || (isGroup && IsInGroups(stage))) continue;
+                if (!CanMatch(search.Filter, stage) || (isGroup && IsInGroups(stage)))
+                    continue;
                 ScanStage(ref search, queue ?? _queues[i], stage, includeSlotHolders: !isGroup);
             }
         }
@@ -144,8 +170,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private void ScanGroup(scoped ref Search search, QueueState queue)
     {
         long group = states.Groups.GroupNumber(search.Filter.Group);
-        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: false);) Examine(ref search, queue, at.Value);
-        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: true);) Examine(ref search, queue, at.Value);
+        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: false); )
+            Examine(ref search, queue, at.Value);
+        for (TreeEntry at = default; !IsOverBudget(search) && queue.Groups.TryNextOf(group, ref at, waits: true); )
+            Examine(ref search, queue, at.Value);
     }
 
     /// <summary>Returns whether <see cref="ScanGroup"/> visits all of a group's jobs in this stage.</summary>
@@ -156,7 +184,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     {
         if (!stage.IsInTree())
         {
-            for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOverBudget(search);) slot = Examine(ref search, queue, slot).Next;
+            for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOverBudget(search); )
+                slot = Examine(ref search, queue, slot).Next;
             return;
         }
 
@@ -164,35 +193,38 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         while (!IsOverBudget(search) && queue.TryNext(stage, last, out TreeEntry next))
         {
             last = next;
-            if (includeSlotHolders || !_jobs.Load(next.Value).Has(JobFlags.HasGroupSlot)) Examine(ref search, queue, next.Value);
+            if (includeSlotHolders || !_jobs.Load(next.Value).Has(JobFlags.HasGroupSlot))
+                Examine(ref search, queue, next.Value);
         }
     }
 
     /// <summary>Whether the stage can hold jobs that match the filter.</summary>
-    public static bool CanMatch(scoped in JobFilter filter, OperationStage stage) => stage switch
-    {
-        OperationStage.Retries => filter.AllowsState(JobState.Scheduled) && filter.Retrying != false,
-        _ when filter.Retrying == true => false,
-        OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
-        OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
-        OperationStage.Dead => filter.AllowsState(JobState.Dead),
-        OperationStage.Finished => filter.AllowsState(JobState.Succeeded) || filter.AllowsState(JobState.Cancelled),
-        OperationStage.Leased => filter.AllowsState(JobState.Leased),
-        _ => filter.AllowsState(JobState.Ready),
-    };
+    public static bool CanMatch(scoped in JobFilter filter, OperationStage stage) =>
+        stage switch
+        {
+            OperationStage.Retries => filter.AllowsState(JobState.Scheduled) && filter.Retrying != false,
+            _ when filter.Retrying == true => false,
+            OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
+            OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
+            OperationStage.Dead => filter.AllowsState(JobState.Dead),
+            OperationStage.Finished => filter.AllowsState(JobState.Succeeded) || filter.AllowsState(JobState.Cancelled),
+            OperationStage.Leased => filter.AllowsState(JobState.Leased),
+            _ => filter.AllowsState(JobState.Ready),
+        };
 
     /// <summary>All ready jobs are counted under the stage for released jobs.</summary>
-    private static long CountOf(QueueState queue, OperationStage stage) => stage switch
-    {
-        OperationStage.Scheduled => queue.Count(JobState.Scheduled) - queue.Retrying,
-        OperationStage.Retries => queue.Retrying,
-        OperationStage.Returned => queue.Count(JobState.Ready),
-        OperationStage.Blocked => queue.Count(JobState.Blocked),
-        OperationStage.Dead => queue.Count(JobState.Dead),
-        OperationStage.Finished => queue.KeptFinished,
-        OperationStage.Leased => queue.Count(JobState.Leased),
-        _ => 0,
-    };
+    private static long CountOf(QueueState queue, OperationStage stage) =>
+        stage switch
+        {
+            OperationStage.Scheduled => queue.Count(JobState.Scheduled) - queue.Retrying,
+            OperationStage.Retries => queue.Retrying,
+            OperationStage.Returned => queue.Count(JobState.Ready),
+            OperationStage.Blocked => queue.Count(JobState.Blocked),
+            OperationStage.Dead => queue.Count(JobState.Dead),
+            OperationStage.Finished => queue.KeptFinished,
+            OperationStage.Leased => queue.Count(JobState.Leased),
+            _ => 0,
+        };
 
     /// <summary>The criteria and output of a search.</summary>
     private ref struct Search

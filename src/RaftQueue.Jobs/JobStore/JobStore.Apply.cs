@@ -30,16 +30,19 @@ public sealed partial class JobStore
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
         _leases.BeginEntry();
-        if (Root.HashSeed == 0) SeedHashes(entryBytes);
+        if (Root.HashSeed == 0)
+            SeedHashes(entryBytes);
 
         ReadOnlySpan<byte> commands = entryBytes[EntryHeader.Size..];
-        if (IsFirstEntryAfterRestore(commands)) ResumeFromBackup();
+        if (IsFirstEntryAfterRestore(commands))
+            ResumeFromBackup();
         _readAhead.BeginEntry();
         _readAhead.Tokens(commands);
         FireDue();
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type < CommandFrame.FirstJobType) continue;
+            if (frame.Type < CommandFrame.FirstJobType)
+                continue;
             ApplyCommand(frame);
             _lifecycle.TrimAfterFinish(); // A job may have died as soon as it was enqueued.
             FireDue();
@@ -78,7 +81,13 @@ public sealed partial class JobStore
     private void ApplyCommand(in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
-        bool isInternal = type is CommandType.Settings or CommandType.Tick or CommandType.Checkpoint or CommandType.ScheduleTimes or CommandType.Delivered;
+        bool isInternal =
+            type
+            is CommandType.Settings
+                or CommandType.Tick
+                or CommandType.Checkpoint
+                or CommandType.ScheduleTimes
+                or CommandType.Delivered;
         // A lease request may wait longer than the window of request numbers covers, so its origin revokes a duplicate grant
         // instead.
         bool numbered = !isInternal && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
@@ -99,7 +108,8 @@ public sealed partial class JobStore
         else
         {
             code = type == CommandType.Lease ? ExecuteLease(frame) : Execute(type, frame.Body);
-            if (numbered) _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
+            if (numbered)
+                _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
         }
 
         _entry.MixOutcome(((ulong)code << 16) | frame.Type);
@@ -107,7 +117,8 @@ public sealed partial class JobStore
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
         // A withheld result is reported as an unknown outcome, so the request is retried and receives its grants then.
-        if (local) Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
+        if (local)
+            Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
     }
 
     /// <summary>
@@ -117,42 +128,55 @@ public sealed partial class JobStore
     /// </summary>
     private ResultCode ExecuteLease(in CommandFrame frame)
     {
-        bool isTracked = !frame.Origin.IsNone && frame.RequestNumber != 0
-            && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey
+        bool isTracked =
+            !frame.Origin.IsNone
+            && frame.RequestNumber != 0
+            && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope)
+            && envelope.HasKey
             && _state.Requests.Covers(frame.Origin, frame.RequestNumber);
         _wasGranted = isTracked && _state.Requests.IsApplied(frame.Origin, frame.RequestNumber);
         ResultCode code = Execute(CommandType.Lease, frame.Body);
-        if (isTracked && code == ResultCode.Ok) _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
+        if (isTracked && code == ResultCode.Ok)
+            _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
         return code;
     }
 
-    private ResultCode Execute(CommandType type, ReadOnlySpan<byte> body) => type switch
-    {
-        _ when (type.IsShardMessage() || type == CommandType.Delivered)
-            && !Root.Delivery.TryExchange(_entry.Index.Value, _entry.Now) => ResultCode.DeliveryPaused,
-        CommandType.PauseDelivery => Root.Delivery.Apply(body, _entry.Now),
-        CommandType.Settings => ApplySettings(body),
-        CommandType.Tick => ResultCode.Ok,
-        CommandType.Checkpoint => RequestCheckpoint(),
-        CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
-        CommandType.Delivered => _outbox.ApplyDelivered(body),
-        _ => ExecuteRequest(type, body),
-    };
+    private ResultCode Execute(CommandType type, ReadOnlySpan<byte> body) =>
+        type switch
+        {
+            _ when (type.IsShardMessage() || type == CommandType.Delivered)
+                    && !Root.Delivery.TryExchange(_entry.Index.Value, _entry.Now) => ResultCode.DeliveryPaused,
+            CommandType.PauseDelivery => Root.Delivery.Apply(body, _entry.Now),
+            CommandType.Settings => ApplySettings(body),
+            CommandType.Tick => ResultCode.Ok,
+            CommandType.Checkpoint => RequestCheckpoint(),
+            CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
+            CommandType.Delivered => _outbox.ApplyDelivered(body),
+            _ => ExecuteRequest(type, body),
+        };
 
     /// <summary>
     /// Executes a client command unless its idempotency key determines the result. A successful result is stored under the key.
     /// </summary>
     private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body)
     {
-        if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope)) return ResultCode.InvalidCommand;
-        if (type.IsShardMessage() && TryReplayMessage(envelope)) return ResultCode.Ok;
-        if (IsDecidedByKey(type, envelope, out ResultCode code)) return code;
+        if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope))
+            return ResultCode.InvalidCommand;
+        if (type.IsShardMessage() && TryReplayMessage(envelope))
+            return ResultCode.Ok;
+        if (IsDecidedByKey(type, envelope, out ResultCode code))
+            return code;
         _leases.Key = type == CommandType.Lease && envelope.HasKey ? _idempotency.Reserve() : 0;
         code = type switch
         {
             CommandType.Enqueue => _enqueues.Apply(body),
             CommandType.Lease => _wasGranted ? ResultCode.DuplicateRequest : _leases.Apply(body),
-            CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Revoke or CommandType.Reschedule => _verbs.Apply(type, body),
+            CommandType.Ack
+            or CommandType.Nack
+            or CommandType.Extend
+            or CommandType.Release
+            or CommandType.Revoke
+            or CommandType.Reschedule => _verbs.Apply(type, body),
             CommandType.Cancel or CommandType.Retry => _jobCommands.ApplyCancelOrRetry(type, body),
             CommandType.Change => _jobCommands.ApplyChange(body),
             CommandType.DeadLetter => _deadLetters.ApplyDeadLetter(body),
@@ -169,11 +193,14 @@ public sealed partial class JobStore
             CommandType.LimitPlace => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
             CommandType.PutSchedule => _recurring.Put(body),
-            CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule => _recurring.Apply(type, body),
+            CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
+                _recurring.Apply(type, body),
             _ => ResultCode.InvalidCommand,
         };
-        if (code == ResultCode.Ok && envelope.HasKey) StoreResult(envelope, type);
-        if (code == ResultCode.Ok && type.IsShardMessage()) _state.Receipts.Add(envelope, _entry.Index, _entry.Reply.WrittenSpan);
+        if (code == ResultCode.Ok && envelope.HasKey)
+            StoreResult(envelope, type);
+        if (code == ResultCode.Ok && type.IsShardMessage())
+            _state.Receipts.Add(envelope, _entry.Index, _entry.Reply.WrittenSpan);
         _idempotency.ReleaseReserved();
         return code;
     }
@@ -181,7 +208,8 @@ public sealed partial class JobStore
     /// <summary>Repeats the result of a message that has a receipt. The message's idempotency key may have expired.</summary>
     private bool TryReplayMessage(in CommandEnvelope envelope)
     {
-        if (!_state.Receipts.TryFind(envelope, out LogIndex index, out byte[] result)) return false;
+        if (!_state.Receipts.TryFind(envelope, out LogIndex index, out byte[] result))
+            return false;
         _keyed = true;
         _replayOf = index;
         _entry.Reply.Write(result);
@@ -196,11 +224,13 @@ public sealed partial class JobStore
 
     private ResultCode ApplySettings(ReadOnlySpan<byte> body)
     {
-        if (!SettingsCommand.TryRead(body, out ReplicatedSettings settings)) return ResultCode.InvalidCommand;
+        if (!SettingsCommand.TryRead(body, out ReplicatedSettings settings))
+            return ResultCode.InvalidCommand;
         bool retentionChanged = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
         _state.Settings = settings;
         RootPage.WriteSettings(_pages, settings);
-        for (int i = 0; retentionChanged && i < _queues.Count; i++) _lifecycle.ScheduleTrim(_queues[i]);
+        for (int i = 0; retentionChanged && i < _queues.Count; i++)
+            _lifecycle.ScheduleTrim(_queues[i]);
         return ResultCode.Ok;
     }
 
@@ -212,7 +242,8 @@ public sealed partial class JobStore
     private bool IsDecidedByKey(CommandType type, in CommandEnvelope envelope, out ResultCode code)
     {
         code = ResultCode.Ok;
-        if (!envelope.HasKey) return false;
+        if (!envelope.HasKey)
+            return false;
         _entry.NeedsResult = true;
         _keyed = true;
         if (_idempotency.TryFind(envelope, out long slot, out IdempotencyRecord record))
@@ -231,10 +262,12 @@ public sealed partial class JobStore
                 return true;
             }
 
-            if (record.Type != CommandType.Lease) _idempotency.Remove(slot);
+            if (record.Type != CommandType.Lease)
+                _idempotency.Remove(slot);
         }
 
-        if (HasCapacityForKey || type.IsFinishing()) return false;
+        if (HasCapacityForKey || type.IsFinishing())
+            return false;
         code = ResultCode.IdempotencyFull;
         return true;
     }
@@ -242,7 +275,8 @@ public sealed partial class JobStore
     private bool HasCapacityForKey => _idempotency.Count < Settings.MaxIdempotencyKeys || CanEvictOldestKey;
 
     /// <summary>Whether the oldest key is old enough to be evicted.</summary>
-    private bool CanEvictOldestKey => _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
+    private bool CanEvictOldestKey =>
+        _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 
     /// <summary>
     /// Replays a stored result. For a lease request, the caller has already collected the leases that are still active.
@@ -253,7 +287,8 @@ public sealed partial class JobStore
         // An entry can contain any number of replays, so their size is capped. This only affects the node that renders them for
         // its clients.
         _isWithheld = !_isLocal || _entry.Output.RenderedBytes > ApplyOutput.MaxReplayedBytes;
-        if (!_isWithheld && record.Type != CommandType.Lease) _entry.Reply.Write(_idempotency.ReadResult(record));
+        if (!_isWithheld && record.Type != CommandType.Lease)
+            _entry.Reply.Write(_idempotency.ReadResult(record));
     }
 
     /// <summary>
@@ -263,19 +298,31 @@ public sealed partial class JobStore
     private void StoreResult(in CommandEnvelope envelope, CommandType type)
     {
         // Commands that finish jobs use at most half of the table, because they are idempotent even without a key.
-        if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2) return;
-        if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanEvictOldestKey) _idempotency.EvictOldest();
+        if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2)
+            return;
+        if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanEvictOldestKey)
+            _idempotency.EvictOldest();
         bool isLease = type == CommandType.Lease;
 
-        if (isLease) _entry.Reply.Write(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_leases.Granted)));
+        if (isLease)
+            _entry.Reply.Write(MemoryMarshal.AsBytes(CollectionsMarshal.AsSpan(_leases.Granted)));
         long windowMs = Settings.IdempotencyWindowMs;
-        _idempotency.Add(envelope, type, _entry.Index, _entry.Reply.WrittenSpan, isLease ? 0 : _entry.Now + windowMs, _leases.Granted.Count);
-        if (isLease) _entry.Reply.Clear();
+        _idempotency.Add(
+            envelope,
+            type,
+            _entry.Index,
+            _entry.Reply.WrittenSpan,
+            isLease ? 0 : _entry.Now + windowMs,
+            _leases.Granted.Count
+        );
+        if (isLease)
+            _entry.Reply.Clear();
     }
 
     private void Render(CommandType type, ulong requestNumber, ResultCode code)
     {
-        if (type == CommandType.Lease && code == ResultCode.Ok) _leases.WriteGrants();
+        if (type == CommandType.Lease && code == ResultCode.Ok)
+            _leases.WriteGrants();
         int offset = _entry.Output.Buffer.Length;
         byte[]? ownArray = null;
         var writer = new MessagePackWriter(_entry.Output.Buffer);
@@ -283,15 +330,19 @@ public sealed partial class JobStore
         writer.WriteInt64((byte)code);
         writer.WriteBool(_replayOf is not null);
         writer.WriteInt64((_replayOf ?? _entry.Index).Value);
-        if (_entry.Reply.Length >= ApplyOutput.OwnArrayBytes) ownArray = _entry.Output.DetachLargeResult(offset, _entry.Reply.WrittenSpan);
-        else writer.WriteRawOrNil(_entry.Reply.WrittenSpan);
+        if (_entry.Reply.Length >= ApplyOutput.OwnArrayBytes)
+            ownArray = _entry.Output.DetachLargeResult(offset, _entry.Reply.WrittenSpan);
+        else
+            writer.WriteRawOrNil(_entry.Reply.WrittenSpan);
         int length = ownArray?.Length ?? _entry.Output.Buffer.Length - offset;
         _entry.Output.Results.Add(new CommandResult(type, requestNumber, code, _entry.Index, offset, length, _keyed, ownArray));
     }
 
     private void OnJobEnded(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State == JobState.Dead) _deadLetters.Forward(queue, slot, ref job);
-        if (!queue.IsDeleted) _views.CaptureAwaited(slot, job);
+        if (job.State == JobState.Dead)
+            _deadLetters.Forward(queue, slot, ref job);
+        if (!queue.IsDeleted)
+            _views.CaptureAwaited(slot, job);
     }
 }

@@ -73,10 +73,12 @@ public sealed partial class JobStore
         switch (kind)
         {
             case TimerKind.LeaseEnd:
-                if (_current.TrySettleClaims(queue, slot, ref job)) _lifecycle.ExpireLease(queue, slot, ref job);
+                if (_current.TrySettleClaims(queue, slot, ref job))
+                    _lifecycle.ExpireLease(queue, slot, ref job);
                 break;
             case TimerKind.Expiry:
-                if (_current.TrySettleClaims(queue, slot, ref job) && job.Has(JobFlags.Expires)) _lifecycle.ExpireJob(queue, slot, ref job);
+                if (_current.TrySettleClaims(queue, slot, ref job) && job.Has(JobFlags.Expires))
+                    _lifecycle.ExpireJob(queue, slot, ref job);
                 break;
             case TimerKind.Retention:
                 _lifecycle.Evict(queue, slot, ref job);
@@ -90,8 +92,10 @@ public sealed partial class JobStore
     /// <summary>Evicts one excess finished job. The timer remains until there is no excess.</summary>
     private void Trim(QueueState queue, in TreeEntry timer)
     {
-        if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) _lifecycle.EvictOldest(queue);
-        if (queue.KeptFinished > _lifecycle.KeepFinished(queue)) return;
+        if (queue.KeptFinished > _lifecycle.KeepFinished(queue))
+            _lifecycle.EvictOldest(queue);
+        if (queue.KeptFinished > _lifecycle.KeepFinished(queue))
+            return;
         _timers.Remove(timer);
         queue.Record.Trimming = false;
         _queues.MarkDirty(queue);

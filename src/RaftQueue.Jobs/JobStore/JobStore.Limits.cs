@@ -15,7 +15,8 @@ public sealed partial class JobStore
     /// Returns whether a lease command is needed at this time (Unix ms) to record that a worker is still waiting for such a job.
     /// </summary>
     public bool IsReservationRenewalDue(ReadOnlySpan<byte> queueName, long nowMs) =>
-        _queues.Find(queueName) is { } queue && _states.Limited.Reservations.IsRenewalDue(queue, nowMs)
+        _queues.Find(queueName) is { } queue
+        && _states.Limited.Reservations.IsRenewalDue(queue, nowMs)
         && _limits.LeasesLeft(queue) > 0;
 
     /// <summary>

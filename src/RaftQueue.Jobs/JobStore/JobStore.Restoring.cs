@@ -75,9 +75,14 @@ public sealed partial class JobStore
     private void ExpireAllLeases()
     {
         var leases = new List<TreeEntry>();
-        for (var at = new TreeEntry(_entry.Now, TreeEntry.MaxSequence, TreeEntry.MaxValue); _timers.TryNext(at, out TreeEntry next); at = next)
+        for (
+            var at = new TreeEntry(_entry.Now, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+            _timers.TryNext(at, out TreeEntry next);
+            at = next
+        )
         {
-            if (Timers.KindOf(next) == TimerKind.LeaseEnd) leases.Add(next);
+            if (Timers.KindOf(next) == TimerKind.LeaseEnd)
+                leases.Add(next);
         }
 
         foreach (TreeEntry lease in leases)

@@ -160,7 +160,8 @@ public sealed partial class JobStore : IDisposable
     /// Writes a <see cref="Views.JobCounts"/> for each complete interval of the last hour that this node has applied since it
     /// started, oldest first. The last interval ends no later than <paramref name="untilMs"/>, in Unix ms.
     /// </summary>
-    public void WriteRecentJobs(long untilMs, PooledBuffer into) => _state.Recent.Write((untilMs / Views.JobCounts.StepMs) - 1, into);
+    public void WriteRecentJobs(long untilMs, PooledBuffer into) =>
+        _state.Recent.Write((untilMs / Views.JobCounts.StepMs) - 1, into);
 
     /// <summary>
     /// Copies as many job events after a position as fit, oldest first, and returns their number. Events before
@@ -181,19 +182,21 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteJob(in JobId id, bool withPayload, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (!_state.TryFind(id, out JobRecord job)) return false;
+        if (!_state.TryFind(id, out JobRecord job))
+            return false;
         _views.WriteJob(writer, id.Slot, job, withPayload ? JobParts.All : JobParts.Run);
         return true;
     }
 
     /// <summary>
-    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. No result is
-    /// omitted: the page is shorter instead. Returns false, and writes nothing, if there is no such job.
+    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. No result
+    /// is omitted: the page is shorter instead. Returns false, and writes nothing, if there is no such job.
     /// </summary>
     public bool TryWriteDependencies(in JobId id, int first, int maxRows, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (!_state.TryFind(id, out JobRecord job)) return false;
+        if (!_state.TryFind(id, out JobRecord job))
+            return false;
         _views.Dependencies.WritePage(writer, job, first, maxRows);
         return true;
     }
@@ -219,14 +222,19 @@ public sealed partial class JobStore : IDisposable
     public bool CanLease(ReadOnlySpan<byte> queueName, long pullAheadMs, long taken = 0)
     {
         QueueState? queue = _queues.Find(queueName);
-        if (queue is null || _limits.LeasesLeft(queue) <= taken) return false;
-        if (taken == 0 && _states.Limited.NextReserved(queue) != 0) return true;
-        if (_states.Limited.QueueWide.ExpectedPermits(queue) <= taken) return false;
+        if (queue is null || _limits.LeasesLeft(queue) <= taken)
+            return false;
+        if (taken == 0 && _states.Limited.NextReserved(queue) != 0)
+            return true;
+        if (_states.Limited.QueueWide.ExpectedPermits(queue) <= taken)
+            return false;
         if (taken > 0)
         {
             long missing = taken + 1 - queue.Deliverable;
-            if (missing is <= 0 or > MaxCountedAhead) return missing <= 0;
-            return queue.Scheduled.Entries.CountThrough(LastTimestampMs + pullAheadMs, (int)missing) == missing && _states.Groups.HasAhead(queue, LastTimestampMs + pullAheadMs);
+            if (missing is <= 0 or > MaxCountedAhead)
+                return missing <= 0;
+            return queue.Scheduled.Entries.CountThrough(LastTimestampMs + pullAheadMs, (int)missing) == missing
+                && _states.Groups.HasAhead(queue, LastTimestampMs + pullAheadMs);
         }
 
         return queue.Deliverable > 0
@@ -240,7 +248,9 @@ public sealed partial class JobStore : IDisposable
 
     /// <summary>Returns whether a request with this idempotency key would now be replayed or rejected as a conflict.</summary>
     public bool HasIdempotencyKey(scoped in CommandEnvelope envelope) =>
-        envelope.HasKey && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record) && (record.Leases > 0 || record.ExpiresAt > LastTimestampMs);
+        envelope.HasKey
+        && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record)
+        && (record.Leases > 0 || record.ExpiresAt > LastTimestampMs);
 
     /// <summary>Returns the number of ready jobs that can be leased now, or 0 for an unknown queue.</summary>
     public long LeasableCount(ReadOnlySpan<byte> queueName) =>
@@ -252,7 +262,8 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteQueue(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (_queues.Find(name) is not { } queue) return false;
+        if (_queues.Find(name) is not { } queue)
+            return false;
         _views.WriteQueue(writer, queue);
         return true;
     }
@@ -264,7 +275,8 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation)) return false;
+        if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation))
+            return false;
         writer.WriteArrayHeader(Views.OperationView.FieldCount);
         writer.WriteBool(operation.Phase == OperationPhase.Done && !_timers.HasMessage(operation.LastMessage));
         writer.WriteInt64(operation.Matched);
@@ -284,7 +296,8 @@ public sealed partial class JobStore : IDisposable
         int first = _queues.IndexAfter(afterName);
         int end = (int)Math.Min(_queues.Count, (long)first + limit);
         int at = first;
-        for (int begin = into.Length; at < end && into.Length - begin < maxBytes; at++) _views.WriteQueue(new MessagePackWriter(into), _queues[at]);
+        for (int begin = into.Length; at < end && into.Length - begin < maxBytes; at++)
+            _views.WriteQueue(new MessagePackWriter(into), _queues[at]);
         return at - first;
     }
 
@@ -295,7 +308,9 @@ public sealed partial class JobStore : IDisposable
     /// Returns the number of new jobs that the queue can accept, which is unlimited if enqueues do not wait for capacity.
     /// </summary>
     public long FreeCapacity(ReadOnlySpan<byte> queueName) =>
-        _queues.Find(queueName) is { Settings: { WaitsWhenFull: true, MaxJobs: { } maxJobs } } queue ? maxJobs - queue.Unfinished : long.MaxValue;
+        _queues.Find(queueName) is { Settings: { WaitsWhenFull: true, MaxJobs: { } maxJobs } } queue
+            ? maxJobs - queue.Unfinished
+            : long.MaxValue;
 
     /// <summary>
     /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
@@ -305,7 +320,9 @@ public sealed partial class JobStore : IDisposable
     public int RequiredCapacity(ReadOnlySpan<byte> enqueue)
     {
         _pages.BeginStep();
-        return EnqueueCommand.TryRead(enqueue, out EnqueueCommand command) && !HasIdempotencyKey(command.Envelope) ? _enqueues.RequiredCapacity(command) : 0;
+        return EnqueueCommand.TryRead(enqueue, out EnqueueCommand command) && !HasIdempotencyKey(command.Envelope)
+            ? _enqueues.RequiredCapacity(command)
+            : 0;
     }
 
     /// <inheritdoc cref="JobFinder.Find"/>
@@ -332,7 +349,8 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteSchedule(ReadOnlySpan<byte> name, in MessagePackWriter writer) => _recurring.TryWrite(name, writer);
 
     /// <inheritdoc cref="RecurringJobs.Write"/>
-    public int WriteSchedules(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into) => _recurring.Write(afterName, limit, maxBytes, into);
+    public int WriteSchedules(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into) =>
+        _recurring.Write(afterName, limit, maxBytes, into);
 
     /// <inheritdoc cref="LimitCommands.TryWrite"/>
     public bool TryWriteLimit(ReadOnlySpan<byte> name, in MessagePackWriter writer)

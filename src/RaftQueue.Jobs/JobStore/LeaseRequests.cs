@@ -9,8 +9,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>Applies lease requests.</summary>
-internal sealed class LeaseRequests(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle lifecycle, CurrentJobs current, ReadAhead readAhead, ViewWriter views)
-    : JobStorePart(state)
+internal sealed class LeaseRequests(
+    ShardState state,
+    StateChanges states,
+    QueueLimits limits,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    ReadAhead readAhead,
+    ViewWriter views
+) : JobStorePart(state)
 {
     /// <summary>If the rendered grants exceed this size, buffer space for all of them is reserved in one step.</summary>
     private const int ReserveThresholdBytes = 256 * 1024;
@@ -32,7 +39,8 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
 
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
-        if (!LeaseCommand.TryRead(body, out LeaseCommand command)) return ResultCode.InvalidCommand;
+        if (!LeaseCommand.TryRead(body, out LeaseCommand command))
+            return ResultCode.InvalidCommand;
         GrantAll(command);
         return Granted.Count == 0 ? ResultCode.Empty : ResultCode.Ok;
     }
@@ -40,10 +48,16 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// <summary>Grants ready jobs. Jobs that are due soon are only pulled ahead if none is ready.</summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
-        var budget = new LeaseBudget { Jobs = command.MaxJobs, Bytes = command.MaxBytes, Promotions = JobLimits.TimersPerEntry };
+        var budget = new LeaseBudget
+        {
+            Jobs = command.MaxJobs,
+            Bytes = command.MaxBytes,
+            Promotions = JobLimits.TimersPerEntry,
+        };
         states.Limited.Reservations.Released.Clear();
         GrantFromAll(command, ref budget, isAhead: false);
-        if (Granted.Count == 0 && command.PullAheadMs > 0) GrantFromAll(command, ref budget, isAhead: true);
+        if (Granted.Count == 0 && command.PullAheadMs > 0)
+            GrantFromAll(command, ref budget, isAhead: true);
     }
 
     private void GrantFromAll(scoped in LeaseCommand command, scoped ref LeaseBudget budget, bool isAhead)
@@ -52,19 +66,25 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         for (int i = 0; i < command.QueueCount && budget.Jobs > 0; i++)
         {
             Invariant.That(names.TryReadString(out ReadOnlySpan<byte> name), "the queue names were already validated");
-            if (_queues.Find(name) is not { } queue) continue;
-            if (isAhead) GrantAhead(queue, command, ref budget);
-            else GrantReady(queue, command, ref budget);
+            if (_queues.Find(name) is not { } queue)
+                continue;
+            if (isAhead)
+                GrantAhead(queue, command, ref budget);
+            else
+                GrantReady(queue, command, ref budget);
         }
     }
 
     private void GrantReady(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
-        if (current.IsBehind) CatchUp(queue, ref budget);
-        if (PermitReservations.MayHaveNominee(queue) && limits.LeasesLeft(queue) > 0) states.Limited.Reservations.Nominate(queue);
+        if (current.IsBehind)
+            CatchUp(queue, ref budget);
+        if (PermitReservations.MayHaveNominee(queue) && limits.LeasesLeft(queue) > 0)
+            states.Limited.Reservations.Nominate(queue);
         while (budget.Jobs > 0 && limits.LeasesLeft(queue) > 0 && NextReady(queue, ref budget) is not 0 and long slot)
         {
-            if (!TryGrant(queue, slot, command, ref budget)) return;
+            if (!TryGrant(queue, slot, command, ref budget))
+                return;
         }
     }
 
@@ -74,11 +94,14 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// </summary>
     private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
-        if (states.Limited.NextReserved(queue) is not 0 and long reserved) return reserved;
+        if (states.Limited.NextReserved(queue) is not 0 and long reserved)
+            return reserved;
         long next = queue.NextReady();
         long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Jobs);
-        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Jobs)) return 0;
-        if (limited == 0 || next == 0) return limited + next;
+        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Jobs))
+            return 0;
+        if (limited == 0 || next == 0)
+            return limited + next;
         return OrderKey(_jobs.Load(limited)).CompareTo(OrderKey(_jobs.Load(next))) < 0 ? limited : next;
     }
 
@@ -96,8 +119,13 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         TreeEntry next = default;
         while (budget.Jobs > 0 && limits.LeasesLeft(queue) > 0 && queue.Scheduled.HasDue(until))
         {
-            if (ahead-- == 0) ahead = readAhead.Grants(queue.Scheduled, until, budget.Jobs) - 1;
-            if (!states.Groups.TryFirstAhead(queue, until, ref next, ref passed) || !TryGrant(queue, next.Value, command, ref budget)) return;
+            if (ahead-- == 0)
+                ahead = readAhead.Grants(queue.Scheduled, until, budget.Jobs) - 1;
+            if (
+                !states.Groups.TryFirstAhead(queue, until, ref next, ref passed)
+                || !TryGrant(queue, next.Value, command, ref budget)
+            )
+                return;
         }
     }
 
@@ -107,8 +135,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
         JobRecord job = _jobs.Load(slot);
-        if (IsExpired(job) || current.IsClaimed(queue, slot, job)) return TryEnd(queue, slot, ref job, ref budget);
-        if (!TryCharge(job, ref budget)) return false;
+        if (IsExpired(job) || current.IsClaimed(queue, slot, job))
+            return TryEnd(queue, slot, ref job, ref budget);
+        if (!TryCharge(job, ref budget))
+            return false;
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
@@ -121,10 +151,13 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     /// <summary>Ends an expired or claimed job. Returns false if the request has used up its budget for such work.</summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
-        if (budget.Promotions == 0) return false;
+        if (budget.Promotions == 0)
+            return false;
         budget.Promotions--;
-        if (current.IsClaimed(queue, slot, job)) current.TrySettleClaims(queue, slot, ref job);
-        else lifecycle.ExpireJob(queue, slot, ref job);
+        if (current.IsClaimed(queue, slot, job))
+            current.TrySettleClaims(queue, slot, ref job);
+        else
+            lifecycle.ExpireJob(queue, slot, ref job);
         lifecycle.TrimAfterFinish();
         return true;
     }
@@ -136,7 +169,8 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
         {
             bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Time <= _entry.Now;
             bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Time <= _entry.Now;
-            if (!scheduled && !retry) return;
+            if (!scheduled && !retry)
+                return;
             bool takeRetry = !scheduled || (retry && (second.Time, second.Sequence).CompareTo((first.Time, first.Sequence)) < 0);
             current.Promote(queue, takeRetry ? queue.Retries : queue.Scheduled);
             budget.Promotions--;
@@ -151,7 +185,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     private bool TryCharge(in JobRecord job, scoped ref LeaseBudget budget)
     {
         long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
-        if ((Granted.Count > 0 && bytes > budget.Bytes) || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry))
+        if (
+            (Granted.Count > 0 && bytes > budget.Bytes)
+            || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry)
+        )
         {
             // Smaller jobs in later queues must not overtake this job.
             budget.Jobs = 0;
@@ -208,8 +245,10 @@ internal sealed class LeaseRequests(ShardState state, StateChanges states, Queue
     {
         foreach (LeaseReference grant in MemoryMarshal.Cast<byte, LeaseReference>(_idempotency.ReadResult(record)))
         {
-            if (!current.TryTouch(grant.Slot, grant.Sequence, out JobRecord job, out _)) continue;
-            if (job.State == JobState.Leased && job.Fence == grant.Fence) Granted.Add(grant);
+            if (!current.TryTouch(grant.Slot, grant.Sequence, out JobRecord job, out _))
+                continue;
+            if (job.State == JobState.Leased && job.Fence == grant.Fence)
+                Granted.Add(grant);
         }
 
         return Granted.Count > 0;

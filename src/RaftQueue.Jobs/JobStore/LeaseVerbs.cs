@@ -9,7 +9,13 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Applies the operations on lease tokens. Repeating the operation that ended a lease succeeds; any other reports a lost lease.
 /// </summary>
-internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, FollowUps followUps) : JobStorePart(state)
+internal sealed class LeaseVerbs(
+    ShardState state,
+    StateChanges states,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    FollowUps followUps
+) : JobStorePart(state)
 {
     private bool _wasLate; // Whether the lease of the current item had expired.
 
@@ -19,28 +25,32 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     /// <param name="type">An ack, nack, extend, release, revoke or reschedule.</param>
     /// <param name="body">A <see cref="TokenCommand"/>.</param>
-    public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body) => type switch
-    {
-        CommandType.Ack => ApplyToAll<AckItem>(body, Ack),
-        CommandType.Nack => ApplyToAll<NackItem>(body, Nack),
-        CommandType.Extend => ApplyToAll<ExtendItem>(body, Extend),
-        CommandType.Release => ApplyToAll<ReleaseItem>(body, Release),
-        CommandType.Revoke => ApplyToAll<ReleaseItem>(body, Revoke),
-        _ => ApplyToAll<RescheduleItem>(body, Reschedule),
-    };
+    public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body) =>
+        type switch
+        {
+            CommandType.Ack => ApplyToAll<AckItem>(body, Ack),
+            CommandType.Nack => ApplyToAll<NackItem>(body, Nack),
+            CommandType.Extend => ApplyToAll<ExtendItem>(body, Extend),
+            CommandType.Release => ApplyToAll<ReleaseItem>(body, Release),
+            CommandType.Revoke => ApplyToAll<ReleaseItem>(body, Revoke),
+            _ => ApplyToAll<RescheduleItem>(body, Reschedule),
+        };
 
     private ResultCode ApplyToAll<TItem>(ReadOnlySpan<byte> body, TokenVerb<TItem> verb)
         where TItem : ITokenItem<TItem>, allows ref struct
     {
-        if (!TokenCommand.TryReadStart(body, out TokenCommand command)) return ResultCode.InvalidCommand;
+        if (!TokenCommand.TryReadStart(body, out TokenCommand command))
+            return ResultCode.InvalidCommand;
         MessagePackReader items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
-            if (!TItem.TryRead(ref items, out _)) return ResultCode.InvalidCommand;
+            if (!TItem.TryRead(ref items, out _))
+                return ResultCode.InvalidCommand;
         }
 
         var writer = new MessagePackWriter(_entry.Reply);
-        if (_entry.NeedsResult) writer.WriteArrayHeader(command.Count);
+        if (_entry.NeedsResult)
+            writer.WriteArrayHeader(command.Count);
         items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
@@ -54,7 +64,8 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void Ack(scoped in AckItem item, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, LeaseEnd.Ack, item.FollowUps, writer, out JobRecord job, out QueueState queue)) return;
+        if (!TryEnd(item.Lease, LeaseEnd.Ack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
+            return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
         _jobs.Run.SetResult(item.Result);
         queue.Record.SucceededTotal++;
@@ -65,10 +76,12 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, LeaseEnd.Nack, item.FollowUps, writer, out JobRecord job, out QueueState queue)) return;
+        if (!TryEnd(item.Lease, LeaseEnd.Nack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
+            return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Nack, AttemptOutcome.Failed, item.Error);
-        if (!_wasLate) lifecycle.CountFailure(queue);
+        if (!_wasLate)
+            lifecycle.CountFailure(queue);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);
@@ -99,7 +112,8 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
             _jobs.Save(slot, job);
         }
 
-        if (!_entry.NeedsResult) return;
+        if (!_entry.NeedsResult)
+            return;
         writer.WriteArrayHeader(ExtendRow.FieldCount);
         writer.WriteInt64((byte)(live ? TokenStatus.Ok : TokenStatus.LeaseLost));
         writer.WriteInt64(live ? job.Time : 0);
@@ -113,18 +127,22 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void ReleaseLease(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue)) return;
+        if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue))
+            return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, default);
         job.Attempt--;
-        if (lifecycle.TryFinishCancelled(queue, slot, ref job)) return;
+        if (lifecycle.TryFinishCancelled(queue, slot, ref job))
+            return;
         if (item.DelayMs > 0 || job.RunAt > _entry.Now)
         {
-            if (item.DelayMs > 0) job.RunAt = _entry.Now + item.DelayMs.Value;
+            if (item.DelayMs > 0)
+                job.RunAt = _entry.Now + item.DelayMs.Value;
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
             // A job that only had its group slot because it was pulled ahead must not hold up the jobs that are due.
-            if (item.DelayMs is null or 0 && job.BorrowsGroupSlot) states.Groups.LeaveGroup(queue, slot, ref job);
+            if (item.DelayMs is null or 0 && job.BorrowsGroupSlot)
+                states.Groups.LeaveGroup(queue, slot, ref job);
             states.Wait(queue, slot, ref job, retry: false);
         }
         else
@@ -137,9 +155,11 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
     private void Reschedule(scoped in RescheduleItem item, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue)) return;
+        if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue))
+            return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
-        if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job)) RunAgain(queue, item, ref job);
+        if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
+            RunAgain(queue, item, ref job);
         followUps.Enqueue(item.FollowUps, writer);
     }
 
@@ -182,7 +202,8 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
         ReadOnlySpan<byte> next,
         in MessagePackWriter writer,
         out JobRecord job,
-        out QueueState queue)
+        out QueueState queue
+    )
     {
         if (!next.IsEmpty && IsFollowUpRejected(lease, end, next, writer))
         {
@@ -192,9 +213,15 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
 
         bool live = TryReinstate(lease, end, out job, out queue);
         bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == end;
-        _entry.MixOutcome(live ? 1UL : repeat ? 2UL : 0);
-        if (live && !next.IsEmpty) followUps.HoldDependencies(next);
-        if (!_entry.NeedsResult) return live;
+        _entry.MixOutcome(
+            live ? 1UL
+            : repeat ? 2UL
+            : 0
+        );
+        if (live && !next.IsEmpty)
+            followUps.HoldDependencies(next);
+        if (!_entry.NeedsResult)
+            return live;
         writer.WriteArrayHeader(live && !next.IsEmpty ? TokenRow.FieldCount + 1 : TokenRow.FieldCount);
         writer.WriteInt64((byte)(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost));
         return live;
@@ -205,12 +232,15 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     /// </summary>
     private bool IsFollowUpRejected(LeaseReference lease, LeaseEnd end, ReadOnlySpan<byte> jobs, in MessagePackWriter writer)
     {
-        if (!IsValidCall(lease, end, out JobRecord job, out _, out _)) return false;
+        if (!IsValidCall(lease, end, out JobRecord job, out _, out _))
+            return false;
         bool freesItsKey = end == LeaseEnd.Ack && !job.Has(JobFlags.KeyUntilWindow);
         ResultCode code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out int rejectedIndex);
-        if (code == ResultCode.Ok) return false;
+        if (code == ResultCode.Ok)
+            return false;
         _entry.MixOutcome((ulong)code << 8);
-        if (!_entry.NeedsResult) return true;
+        if (!_entry.NeedsResult)
+            return true;
         writer.WriteArrayHeader(TokenRow.FieldCount + 2);
         writer.WriteInt64((byte)TokenStatus.Refused);
         writer.WriteInt64((byte)code);
@@ -222,7 +252,8 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     private bool TryReinstate(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
     {
         bool isValid = IsValidCall(lease, end, out job, out queue, out _wasLate);
-        if (_wasLate) lifecycle.UndoExpiry(queue, lease.Slot, ref job);
+        if (_wasLate)
+            lifecycle.UndoExpiry(queue, lease.Slot, ref job);
         return isValid;
     }
 
@@ -234,11 +265,24 @@ internal sealed class LeaseVerbs(ShardState state, StateChanges states, JobLifec
     private bool IsValidCall(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
     {
         isLate = false;
-        if (TryLoadActive(lease, out job, out queue)) return true;
+        if (TryLoadActive(lease, out job, out queue))
+            return true;
         bool expired = lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == LeaseEnd.Expiry;
-        bool mayBeUndone = job.State is JobState.Scheduled or JobState.Ready || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight);
+        bool mayBeUndone =
+            job.State is JobState.Scheduled or JobState.Ready
+            || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight);
         bool isExtend = end == LeaseEnd.None;
-        isLate = expired && mayBeUndone && !(isExtend && (QueueLimits.SlotsLeft(queue) == 0 || !states.Limited.HasCapacity(job, starts: false) || lifecycle.AttemptDeadline(job) <= _entry.Now));
+        isLate =
+            expired
+            && mayBeUndone
+            && !(
+                isExtend
+                && (
+                    QueueLimits.SlotsLeft(queue) == 0
+                    || !states.Limited.HasCapacity(job, starts: false)
+                    || lifecycle.AttemptDeadline(job) <= _entry.Now
+                )
+            );
         return isLate;
     }
 

@@ -10,22 +10,26 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     /// <summary>The result contains whether the limit is new, and its view. It is empty for a deletion.</summary>
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
-        if (!PutLimitCommand.TryRead(body, out PutLimitCommand command)) return ResultCode.InvalidCommand;
+        if (!PutLimitCommand.TryRead(body, out PutLimitCommand command))
+            return ResultCode.InvalidCommand;
         bool isNew = _state.Limits.Get(command.Name) is null;
         if (command.Limit is null)
         {
-            if (isNew) return ResultCode.LimitNotFound;
+            if (isNew)
+                return ResultCode.LimitNotFound;
             _state.Limits.Remove(command.Name);
         }
         else
         {
-            if (isNew && _state.Limits.Count >= JobLimits.MaxLimitSettings) return ResultCode.LimitsFull;
+            if (isNew && _state.Limits.Count >= JobLimits.MaxLimitSettings)
+                return ResultCode.LimitsFull;
             _state.Limits.Set(command.Name, command.Limit);
         }
 
         _state.LimitUses.ReevaluateAll(_entry.Now);
         _entry.MixOutcome(isNew ? 1UL : 0);
-        if (!_entry.NeedsResult || command.Limit is null) return ResultCode.Ok;
+        if (!_entry.NeedsResult || command.Limit is null)
+            return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(2);
         writer.WriteBool(isNew);
@@ -36,7 +40,8 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     /// <summary>Writes a configured limit as a <see cref="LimitView"/>. Returns false if there is none with this name.</summary>
     public bool TryWrite(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
-        if (_state.Limits.Get(name) is not { } limit) return false;
+        if (_state.Limits.Get(name) is not { } limit)
+            return false;
         LimitView.Write(writer, name, limit, _state.LimitUses.Running(_state.NumberOf(name)));
         return true;
     }
@@ -51,7 +56,8 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         int begin = into.Length;
         foreach (byte[] name in _state.Limits.After(afterName.ToArray(), limit))
         {
-            if (into.Length - begin >= maxBytes) break;
+            if (into.Length - begin >= maxBytes)
+                break;
             TryWrite(name, new MessagePackWriter(into));
             written++;
         }

@@ -10,7 +10,8 @@ namespace RaftQueue.Jobs;
 /// Moves jobs to another queue. Each job is cancelled and recreated there, either atomically or through the <see cref="Outbox"/>.
 /// The destination's limits never reject a moved job, so that none is lost in transit.
 /// </summary>
-internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views) : JobStorePart(state)
+internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views)
+    : JobStorePart(state)
 {
     /// <summary>
     /// Returns false if the job is already in the destination queue, or has dependencies or dependents, which a move would
@@ -18,9 +19,15 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     /// </summary>
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
-        if (to.AsSpan().SequenceEqual(queue.Name)) return false;
-        if (job.IsMoveInFlight || !JobCopies.CanCopy(_state, job)) return false;
-        if (_state.Settings.Shards == 0 || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)) return false;
+        if (to.AsSpan().SequenceEqual(queue.Name))
+            return false;
+        if (job.IsMoveInFlight || !JobCopies.CanCopy(_state, job))
+            return false;
+        if (
+            _state.Settings.Shards == 0
+            || (_state.IsOwn(to) && _queues.Find(to) is null && _queues.Count >= _state.Settings.MaxQueues)
+        )
+            return false;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
         var target = new JobReference { Queue = to };
@@ -29,7 +36,10 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         {
             var reader = new MessagePackReader(content.WrittenSpan);
             MovedJobCommand moved = default;
-            Invariant.That(MovedJobCommand.TryReadContent(ref reader, ref moved), "a moved job that was just encoded can be read");
+            Invariant.That(
+                MovedJobCommand.TryReadContent(ref reader, ref moved),
+                "a moved job that was just encoded can be read"
+            );
             target.Id = CreateMovedJob(moved);
             CompleteDelivery(slot, job.Sequence, target);
         }
@@ -49,18 +59,22 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
-        if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved)) return ResultCode.InvalidCommand;
+        if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved))
+            return ResultCode.InvalidCommand;
         var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey };
-        if (predecessor.HasKey && !_state.Receipts.TryFind(predecessor, out _, out _)) return ResultCode.WrongState;
+        if (predecessor.HasKey && !_state.Receipts.TryFind(predecessor, out _, out _))
+            return ResultCode.WrongState;
         JobId id = CreateMovedJob(moved);
-        if (_entry.NeedsResult) new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
+        if (_entry.NeedsResult)
+            new JobReference { Id = id, Queue = moved.Queue }.Write(new MessagePackWriter(_entry.Reply));
         return ResultCode.Ok;
     }
 
     /// <summary>Records in a moved job which new job replaces it.</summary>
     public void CompleteDelivery(long slot, ulong sequence, scoped in JobReference target)
     {
-        if (!_jobs.TryLoad(slot, sequence, out JobRecord job) || job.Has(JobFlags.Ghost)) return;
+        if (!_jobs.TryLoad(slot, sequence, out JobRecord job) || job.Has(JobFlags.Ghost))
+            return;
         RareFields rare = _jobs.Rare(job);
         rare.MovedTo = target;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));

@@ -12,7 +12,9 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     /// <summary>Points for a job that is rejected by its rare fields. Any other rejected job costs one.</summary>
     private const int InspectionPoints = 4;
 
-    /// <summary>Points for adding a job to the selection. The insert is random, so it costs almost as much as processing.</summary>
+    /// <summary>
+    /// Points for adding a job to the selection. The insert is random, so it costs almost as much as processing.
+    /// </summary>
     private const int SelectionPoints = 12;
 
     /// <summary>
@@ -35,15 +37,18 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
 
         record.ScannedQueue = record.Queue == 0 ? _queues.NextDirectorySlot(record.ScannedQueue) : 0L;
         (record.Stage, record.HasPosition) = (default, false);
-        if (record.ScannedQueue == 0) record.Phase = OperationPhase.Processing;
+        if (record.ScannedQueue == 0)
+            record.Phase = OperationPhase.Processing;
         return InspectionPoints;
     }
 
     private int Inspect(RunningOperation operation, scoped in JobFilter filter, long slot)
     {
         JobRecord job = _jobs.Load(slot);
-        if (!operation.Record.Covers(job) || !filter.Matches(job)) return 1;
-        if (filter.NeedsContent && !_jobs.MatchesDetails(filter, job)) return InspectionPoints;
+        if (!operation.Record.Covers(job) || !filter.Matches(job))
+            return 1;
+        if (filter.NeedsContent && !_jobs.MatchesDetails(filter, job))
+            return InspectionPoints;
         if (!operation.Selection.TryFind(job.Sequence, out _))
             operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, IsSelected: true), _state.IsLarge);
         return SelectionPoints;
@@ -51,7 +56,12 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
 
     /// <summary>Moves the cursor to the next job of the stage. False at the end of the stage.</summary>
     private bool TryAdvance(
-        QueueState queue, ref OperationRecord record, scoped in JobFilter filter, int pointsLeft, out long slot)
+        QueueState queue,
+        ref OperationRecord record,
+        scoped in JobFilter filter,
+        int pointsLeft,
+        out long slot
+    )
     {
         if (!record.HasPosition)
         {
@@ -64,7 +74,8 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         if (!record.Stage.IsInTree())
         {
             slot = record.Cursor;
-            if (slot != 0) record.Cursor = _jobs.Load(slot).Next;
+            if (slot != 0)
+                record.Cursor = _jobs.Load(slot).Next;
             return slot != 0;
         }
 

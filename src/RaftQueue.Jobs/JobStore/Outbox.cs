@@ -25,20 +25,26 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     public IEnumerable<ShardMessage> Messages()
     {
         _pages.BeginStep();
-        if (!HasMessages) yield break;
+        if (!HasMessages)
+            yield break;
         ulong[] lastMoves = new ulong[_state.Settings.Shards];
-        for (TreeEntry timer = default; _timers.TryNextMessage(ref timer);) yield return MessageOf(timer.Value, lastMoves);
+        for (TreeEntry timer = default; _timers.TryNextMessage(ref timer); )
+            yield return MessageOf(timer.Value, lastMoves);
     }
 
     public ResultCode ApplyDelivered(ReadOnlySpan<byte> body)
     {
-        if (!DeliveredCommand.TryRead(body, out DeliveredCommand delivered)) return ResultCode.InvalidCommand;
+        if (!DeliveredCommand.TryRead(body, out DeliveredCommand delivered))
+            return ResultCode.InvalidCommand;
         var result = new MessagePackReader(delivered.Result);
-        if (!JobReference.TryRead(ref result, out JobReference target)) return ResultCode.InvalidCommand;
+        if (!JobReference.TryRead(ref result, out JobReference target))
+            return ResultCode.InvalidCommand;
         if (!_state.Messages.TryTake(delivered.Slot, delivered.Sequence, out CommandType type, out byte[] content))
             return ResultCode.JobNotFound;
-        if (type == CommandType.MovedJob) RecordMove(content, target);
-        if (type == CommandType.DeadLetter) RecordDeadLetter(content, target);
+        if (type == CommandType.MovedJob)
+            RecordMove(content, target);
+        if (type == CommandType.DeadLetter)
+            RecordDeadLetter(content, target);
         return ResultCode.Ok;
     }
 
@@ -55,7 +61,8 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     private void RecordDeadLetter(byte[] content, scoped in JobReference target)
     {
         DeadLetterCommand.ReadRoute(content, out _, out JobId origin);
-        if (!current.TryTouch(origin.Slot, origin.Sequence, out JobRecord job, out QueueState queue)) return;
+        if (!current.TryTouch(origin.Slot, origin.Sequence, out JobRecord job, out QueueState queue))
+            return;
         Invariant.That(job.IsMoveInFlight, "only a deletion changes a dead job whose dead letter is in the outbox");
         letters.CompleteDelivery(queue, origin.Slot, ref job, target);
     }
@@ -81,18 +88,21 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         writer.WriteRaw(content);
         if (type == CommandType.MovedJob)
         {
-            if (lastMoves[to.Value] == 0) writer.WriteNil();
-            else writer.WriteBinary(Receipts.KeyOf(lastMoves[to.Value], _state.Shard).ScopedKey);
+            if (lastMoves[to.Value] == 0)
+                writer.WriteNil();
+            else
+                writer.WriteBinary(Receipts.KeyOf(lastMoves[to.Value], _state.Shard).ScopedKey);
             lastMoves[to.Value] = number;
         }
 
         return new ShardMessage(new JobId(number, _state.Shard, slot), to, type, body.WrittenSpan.ToArray());
     }
 
-    private static int FieldCountOf(CommandType type) => type switch
-    {
-        CommandType.MovedJob => MovedJobCommand.FieldCount,
-        CommandType.DeadLetter => DeadLetterCommand.FieldCount,
-        _ => 2,
-    };
+    private static int FieldCountOf(CommandType type) =>
+        type switch
+        {
+            CommandType.MovedJob => MovedJobCommand.FieldCount,
+            CommandType.DeadLetter => DeadLetterCommand.FieldCount,
+            _ => 2,
+        };
 }

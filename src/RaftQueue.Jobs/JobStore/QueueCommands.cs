@@ -9,20 +9,31 @@ namespace RaftQueue.Jobs;
 /// reused. A purge then frees their pages. It skips leased jobs, which are removed when their token is used or their lease
 /// expires.
 /// </summary>
-internal sealed class QueueCommands(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle lifecycle, BulkOperations bulk, ViewWriter views)
-    : JobStorePart(state)
+internal sealed class QueueCommands(
+    ShardState state,
+    StateChanges states,
+    QueueLimits limits,
+    JobLifecycle lifecycle,
+    BulkOperations bulk,
+    ViewWriter views
+) : JobStorePart(state)
 {
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
-        if (!PutQueueCommand.TryRead(body, out PutQueueCommand command)) return ResultCode.InvalidCommand;
+        if (!PutQueueCommand.TryRead(body, out PutQueueCommand command))
+            return ResultCode.InvalidCommand;
         QueueState? queue = _queues.Find(command.Queue);
         bool created = queue is null;
-        if (created && _queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
+        if (created && _queues.Count >= _state.Settings.MaxQueues)
+            return ResultCode.TooManyQueues;
         ReadOnlySpan<byte> before = queue is null || command.ReplaceAll ? default : _queues.ReadSettings(queue);
         using var merged = new PooledBuffer();
-        if (!MapMerge.TryMerge(before, command.Settings, new MessagePackWriter(merged))) return ResultCode.InvalidCommand;
-        if (merged.Length > JobLimits.MaxSettingsBytes) return ResultCode.InvalidCommand;
-        if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed)) return ResultCode.InvalidCommand;
+        if (!MapMerge.TryMerge(before, command.Settings, new MessagePackWriter(merged)))
+            return ResultCode.InvalidCommand;
+        if (merged.Length > JobLimits.MaxSettingsBytes)
+            return ResultCode.InvalidCommand;
+        if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
+            return ResultCode.InvalidCommand;
 
         queue ??= _queues.Create(command.Queue);
         PutSettings(queue, merged.WrittenSpan, parsed.Defaults.Limits);
@@ -33,14 +44,18 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
 
     public ResultCode PauseOrResume(CommandType type, ReadOnlySpan<byte> body)
     {
-        if (!QueueCommand.TryRead(body, out QueueCommand command)) return ResultCode.InvalidCommand;
+        if (!QueueCommand.TryRead(body, out QueueCommand command))
+            return ResultCode.InvalidCommand;
         QueueState? queue = _queues.Find(command.Queue);
         bool created = queue is null;
-        if (created && type == CommandType.Resume) return ResultCode.QueueNotFound;
-        if (created && _queues.Count >= _state.Settings.MaxQueues) return ResultCode.TooManyQueues;
+        if (created && type == CommandType.Resume)
+            return ResultCode.QueueNotFound;
+        if (created && _queues.Count >= _state.Settings.MaxQueues)
+            return ResultCode.TooManyQueues;
         queue ??= _queues.Create(command.Queue);
         queue.Record.Paused = type == CommandType.Pause;
-        if (queue.Record.Paused) states.Limited.Reservations.Withdraw(queue);
+        if (queue.Record.Paused)
+            states.Limited.Reservations.Withdraw(queue);
         _queues.MarkDirty(queue);
         _entry.Wake(queue);
         return views.WriteQueueResult(queue, created);
@@ -48,10 +63,14 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
 
     public ResultCode Delete(ReadOnlySpan<byte> body)
     {
-        if (!DeleteQueueCommand.TryRead(body, out DeleteQueueCommand command)) return ResultCode.InvalidCommand;
-        if (_queues.Find(command.Queue) is not { } queue) return ResultCode.QueueNotFound;
-        if (!command.Force && queue.Unfinished > 0) return ResultCode.WrongState;
-        if (_operations.IsFull) return ResultCode.OperationsFull;
+        if (!DeleteQueueCommand.TryRead(body, out DeleteQueueCommand command))
+            return ResultCode.InvalidCommand;
+        if (_queues.Find(command.Queue) is not { } queue)
+            return ResultCode.QueueNotFound;
+        if (!command.Force && queue.Unfinished > 0)
+            return ResultCode.WrongState;
+        if (_operations.IsFull)
+            return ResultCode.OperationsFull;
         queue.Record.Paused = false;
         PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
@@ -70,9 +89,11 @@ internal sealed class QueueCommands(ShardState state, StateChanges states, Queue
         int slotsBefore = queue.Settings.GroupConcurrency;
         byte[] limitsBefore = queue.Settings.Defaults.Limits;
         bool changesLimits = !newLimits.SequenceEqual(limitsBefore);
-        if (changesLimits) states.Limited.Reservations.Withdraw(queue);
+        if (changesLimits)
+            states.Limited.Reservations.Withdraw(queue);
         _queues.SetSettings(queue, map);
-        if (changesLimits) states.Limited.QueueWide.Change(queue, limitsBefore);
+        if (changesLimits)
+            states.Limited.QueueWide.Change(queue, limitsBefore);
         limits.ChangeRate(queue, rateBefore);
         states.Groups.ScheduleAdmission(queue, slotsBefore);
     }

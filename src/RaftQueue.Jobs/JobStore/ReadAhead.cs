@@ -18,12 +18,12 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     private readonly TreeEntry[] _upcoming = new TreeEntry[PageStore.MaxPrefetchedPages];
     private readonly List<PageNumber> _batch = []; // The pages to prefetch next.
-    private bool _hasSlotMappings;    // Whether the batch includes pages that map slots to record pages.
-    private int _timersAhead;    // How many of the next timers were prefetched.
+    private bool _hasSlotMappings; // Whether the batch includes pages that map slots to record pages.
+    private int _timersAhead; // How many of the next timers were prefetched.
     private DueTree? _promoting; // The tree whose next jobs were prefetched.
     private int _promotionsAhead;
-    private int _scanAhead;      // How many of the jobs that a scan reaches next were prefetched.
-    private int _selectedAhead;  // How many of the jobs that an operation processes next were prefetched.
+    private int _scanAhead; // How many of the jobs that a scan reaches next were prefetched.
+    private int _selectedAhead; // How many of the jobs that an operation processes next were prefetched.
 
     public void BeginEntry()
     {
@@ -38,7 +38,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// <summary>Prefetches the jobs whose lease tokens appear in an entry.</summary>
     public void Tokens(ReadOnlySpan<byte> commands)
     {
-        if (_pages.PrefetchDepth < 2) return;
+        if (_pages.PrefetchDepth < 2)
+            return;
         AddTokens(commands, mayBlock: false);
         if (FetchBatch())
         {
@@ -49,7 +50,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int remaining = _pages.PrefetchDepth;
         while (remaining > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type == (ushort)CommandType.Reschedule) AddDueTimes(frame.Body, ref remaining);
+            if (frame.Type == (ushort)CommandType.Reschedule)
+                AddDueTimes(frame.Body, ref remaining);
         }
 
         FetchBatch();
@@ -60,13 +62,16 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int remaining = MaxTokens;
         while (remaining > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (!HasTokens(frame) || !TokenCommand.TryReadStart(frame.Body, out TokenCommand command)) continue;
+            if (!HasTokens(frame) || !TokenCommand.TryReadStart(frame.Body, out TokenCommand command))
+                continue;
             MessagePackReader items = command.Items;
             for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
             {
-                if (!items.TryReadArrayHeader(out int fields) || fields < 1 || !items.TryReadInt64(out long slot)) break;
+                if (!items.TryReadArrayHeader(out int fields) || fields < 1 || !items.TryReadInt64(out long slot))
+                    break;
                 AddRecord(slot, mayBlock);
-                if (!items.TrySkipMany(fields - 1)) break;
+                if (!items.TrySkipMany(fields - 1))
+                    break;
             }
         }
     }
@@ -85,7 +90,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         else if (!_jobs.TryPageOf(slot, out page))
         {
             _hasSlotMappings = true;
-            if (_batch.Contains(page)) return; // One such page maps hundreds of jobs.
+            if (_batch.Contains(page))
+                return; // One such page maps hundreds of jobs.
         }
 
         _batch.Add(page);
@@ -94,38 +100,53 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// <summary>Prefetches the records of the first <paramref name="count"/> items in <see cref="_upcoming"/>.</summary>
     private void FetchRecords(int count)
     {
-        for (int i = 0; i < count; i++) AddRecord(_upcoming[i].Value, mayBlock: false);
-        if (!FetchBatch()) return;
-        for (int i = 0; i < count; i++) AddRecord(_upcoming[i].Value, mayBlock: true);
+        for (int i = 0; i < count; i++)
+            AddRecord(_upcoming[i].Value, mayBlock: false);
+        if (!FetchBatch())
+            return;
+        for (int i = 0; i < count; i++)
+            AddRecord(_upcoming[i].Value, mayBlock: true);
         FetchBatch();
     }
 
     /// <summary>Prefetches the batch. Returns true if it included slot mappings, whose records can now be prefetched.</summary>
     private bool FetchBatch()
     {
-        if (_batch.Count > 0) _pages.Prefetch(CollectionsMarshal.AsSpan(_batch));
+        if (_batch.Count > 0)
+            _pages.Prefetch(CollectionsMarshal.AsSpan(_batch));
         _batch.Clear();
         bool again = _hasSlotMappings;
         _hasSlotMappings = false;
         return again;
     }
 
-    private static bool HasTokens(in CommandFrame frame) => (CommandType)frame.Type
-        is CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Reschedule or CommandType.Revoke;
+    private static bool HasTokens(in CommandFrame frame) =>
+        (CommandType)frame.Type
+            is CommandType.Ack
+                or CommandType.Nack
+                or CommandType.Extend
+                or CommandType.Release
+                or CommandType.Reschedule
+                or CommandType.Revoke;
 
     /// <summary>
     /// Adds the pages that reschedules touch: each job's position in its queue's tree, and its blobs, which move to other pages.
     /// </summary>
     private void AddDueTimes(ReadOnlySpan<byte> body, ref int remaining)
     {
-        if (!TokenCommand.TryReadStart(body, out TokenCommand command)) return;
+        if (!TokenCommand.TryReadStart(body, out TokenCommand command))
+            return;
         MessagePackReader items = command.Items;
         for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
         {
-            if (!RescheduleItem.TryRead(ref items, out RescheduleItem item)) return;
-            bool live = _jobs.TryLoad(item.Lease.Slot, item.Lease.Sequence, out JobRecord job)
-                && job.State == JobState.Leased && job.Fence == item.Lease.Fence;
-            if (!live) continue;
+            if (!RescheduleItem.TryRead(ref items, out RescheduleItem item))
+                return;
+            bool live =
+                _jobs.TryLoad(item.Lease.Slot, item.Lease.Sequence, out JobRecord job)
+                && job.State == JobState.Leased
+                && job.Fence == item.Lease.Fence;
+            if (!live)
+                continue;
             long runAt = _entry.DueTime(item.DelayMs, item.RunAtMs);
             AddBlobs(job, payload: _state.Settings.HorizonMs > 0);
             _batch.Add(_queues.At(job.Queue).Scheduled.Entries.PageOf(runAt));
@@ -139,14 +160,16 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     public int Grants(DueTree tree, long until, int maxJobs)
     {
         int count = PrefetchJobs(tree, until, maxJobs);
-        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_upcoming[i].Value), payload: _entry.NeedsResult);
+        for (int i = 0; i < count; i++)
+            AddBlobs(_jobs.Load(_upcoming[i].Value), payload: _entry.NeedsResult);
         FetchBatch();
         return Math.Max(count, 1);
     }
 
     public void Promotions(DueTree tree)
     {
-        if (_promoting == tree && _promotionsAhead-- > 0) return;
+        if (_promoting == tree && _promotionsAhead-- > 0)
+            return;
         _promoting = tree;
         _promotionsAhead = PrefetchJobs(tree, _entry.Now, _entry.TimersLeft + 1) - 1;
     }
@@ -154,7 +177,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private int PrefetchJobs(DueTree tree, long until, int maxJobs)
     {
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
-        if (depth < 2) return 0;
+        if (depth < 2)
+            return 0;
         int count = tree.Entries.CopyThrough(until, _upcoming.AsSpan(0, depth));
         FetchRecords(count);
         return count;
@@ -162,15 +186,18 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 
     public void DueTimers()
     {
-        if (_timersAhead-- > 0) return;
+        if (_timersAhead-- > 0)
+            return;
         int depth = Math.Min(_pages.PrefetchDepth, _entry.TimersLeft);
-        if (depth < 2) return;
+        if (depth < 2)
+            return;
         int due = _timers.CopyDue(_entry.Now, _upcoming.AsSpan(0, depth));
         _timersAhead = due - 1;
         int count = 0;
         for (int i = 0; i < due; i++)
         {
-            if (IsForJob(_upcoming[i])) _upcoming[count++] = _upcoming[i];
+            if (IsForJob(_upcoming[i]))
+                _upcoming[count++] = _upcoming[i];
         }
 
         FetchRecords(count);
@@ -187,26 +214,32 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// </summary>
     public void Scan(QueueState queue, in OperationRecord operation, in JobFilter filter, int maxJobs)
     {
-        if (_scanAhead-- > 0) return;
+        if (_scanAhead-- > 0)
+            return;
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
-        if (depth < 2) return;
+        if (depth < 2)
+            return;
         int count = 0;
         if (operation.Stage.IsInTree())
         {
             TreeEntry place = operation.Position;
-            while (count < depth && queue.TryNext(operation.Stage, place, out TreeEntry next)) _upcoming[count++] = place = next;
+            while (count < depth && queue.TryNext(operation.Stage, place, out TreeEntry next))
+                _upcoming[count++] = place = next;
             FetchRecords(count);
         }
         else
         {
             // Adjacent jobs in a list usually share a page, so following the links rarely blocks.
-            for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next) _upcoming[count++] = new TreeEntry(0, 0, slot);
+            for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next)
+                _upcoming[count++] = new TreeEntry(0, 0, slot);
         }
 
         _scanAhead = count - 1;
         bool deletes = operation.Type == CommandType.DeleteQueue;
-        if (!deletes && !filter.NeedsContent) return;
-        for (int i = 0; i < count; i++) AddBlobs(_jobs.Load(_upcoming[i].Value), payload: deletes);
+        if (!deletes && !filter.NeedsContent)
+            return;
+        for (int i = 0; i < count; i++)
+            AddBlobs(_jobs.Load(_upcoming[i].Value), payload: deletes);
         FetchBatch();
     }
 
@@ -216,9 +249,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// </summary>
     public void Selected(RunningOperation operation, int maxJobs)
     {
-        if (_selectedAhead-- > 0) return;
+        if (_selectedAhead-- > 0)
+            return;
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
-        if (depth < 2) return;
+        if (depth < 2)
+            return;
         int count = 0;
         for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out var next); after = next.Sequence)
             _upcoming[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
@@ -226,9 +261,11 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchRecords(count);
         foreach (ref readonly TreeEntry selected in _upcoming.AsSpan(0, count))
         {
-            if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job)) continue;
+            if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job))
+                continue;
             AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move);
-            if (job.State != JobState.Scheduled) continue;
+            if (job.State != JobState.Scheduled)
+                continue;
             QueueState queue = _queues.At(job.Queue);
             DueTree tree = job.Has(JobFlags.Retrying) ? queue.Retries : queue.Scheduled;
             _batch.Add(tree.Entries.PageOf(job.RunAt));
@@ -247,11 +284,13 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     {
         Add(job.Run);
         Add(job.Rare);
-        if (payload) Add(job.Payload);
+        if (payload)
+            Add(job.Payload);
     }
 
     private void Add(BlobRef blob)
     {
-        if (!blob.IsNone) _batch.Add(new PageNumber(blob.Page));
+        if (!blob.IsNone)
+            _batch.Add(new PageNumber(blob.Page));
     }
 }

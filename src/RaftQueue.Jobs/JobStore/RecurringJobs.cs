@@ -26,7 +26,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     public bool TryWrite(ReadOnlySpan<byte> name, in MessagePackWriter writer)
     {
         _pages.BeginStep();
-        if (_schedules.Find(name) is not (not 0 and var slot)) return false;
+        if (_schedules.Find(name) is not (not 0 and var slot))
+            return false;
         WriteView(writer, slot);
         return true;
     }
@@ -42,7 +43,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         int begin = into.Length;
         foreach (long slot in _schedules.After(afterName).Take(limit))
         {
-            if (into.Length - begin >= maxBytes) break;
+            if (into.Length - begin >= maxBytes)
+                break;
             WriteView(new MessagePackWriter(into), slot);
             written++;
         }
@@ -61,14 +63,18 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
 
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
-        if (!PutScheduleCommand.TryRead(body, out PutScheduleCommand command)) return ResultCode.InvalidCommand;
+        if (!PutScheduleCommand.TryRead(body, out PutScheduleCommand command))
+            return ResultCode.InvalidCommand;
         long slot = _schedules.Find(command.Name);
         bool created = slot == 0;
-        if (created && _schedules.Count >= JobLimits.MaxSchedules) return ResultCode.SchedulesFull;
-        if (created) slot = _schedules.Create(command.Name);
+        if (created && _schedules.Count >= JobLimits.MaxSchedules)
+            return ResultCode.SchedulesFull;
+        if (created)
+            slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
         // Applications often put their schedules at every startup, which must not postpone the unchanged ones.
-        if (created || !SpecOf(schedule).HasSameTiming(command.Spec)) _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
+        if (created || !SpecOf(schedule).HasSameTiming(command.Spec))
+            _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
         _schedules.SetSpec(ref schedule, command.EncodedSpec);
         _schedules.Save(slot, ref schedule);
         _entry.MixOutcome(schedule.Number);
@@ -85,8 +91,10 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
 
     public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body)
     {
-        if (!ScheduleCommand.TryRead(body, out ScheduleCommand command)) return ResultCode.InvalidCommand;
-        if (_schedules.Find(command.Name) is not (not 0 and var slot)) return ResultCode.ScheduleNotFound;
+        if (!ScheduleCommand.TryRead(body, out ScheduleCommand command))
+            return ResultCode.InvalidCommand;
+        if (_schedules.Find(command.Name) is not (not 0 and var slot))
+            return ResultCode.ScheduleNotFound;
         ScheduleRecord schedule = _schedules.Load(slot);
         switch (type)
         {
@@ -98,7 +106,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             default:
                 schedule.Paused = type == CommandType.PauseSchedule;
                 _schedules.Save(slot, ref schedule);
-                if (_entry.NeedsResult) WriteView(new MessagePackWriter(_entry.Reply), slot);
+                if (_entry.NeedsResult)
+                    WriteView(new MessagePackWriter(_entry.Reply), slot);
                 return ResultCode.Ok;
         }
     }
@@ -107,19 +116,23 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     public ResultCode ApplyTimes(ReadOnlySpan<byte> body)
     {
         var reader = new MessagePackReader(body);
-        if (!reader.TryReadArrayHeader(out int count)) return ResultCode.InvalidCommand;
+        if (!reader.TryReadArrayHeader(out int count))
+            return ResultCode.InvalidCommand;
         MessagePackReader items = reader;
         for (int i = 0; i < count; i++)
         {
-            if (!ScheduleTimesItem.TryRead(ref reader, out _)) return ResultCode.InvalidCommand;
+            if (!ScheduleTimesItem.TryRead(ref reader, out _))
+                return ResultCode.InvalidCommand;
         }
 
         for (int i = 0; i < count; i++)
         {
             Invariant.That(ScheduleTimesItem.TryRead(ref items, out ScheduleTimesItem item), "the times were already validated");
-            if (_schedules.Find(item.Name) is not (not 0 and var slot)) continue;
+            if (_schedules.Find(item.Name) is not (not 0 and var slot))
+                continue;
             ScheduleRecord schedule = _schedules.Load(slot);
-            if (schedule.Number != item.Number || schedule.KnownThroughMs != item.AfterMs) continue;
+            if (schedule.Number != item.Number || schedule.KnownThroughMs != item.AfterMs)
+                continue;
             for (int known = 0; known < item.Count && schedule.Count < JobLimits.KnownScheduleTimes; known++)
             {
                 item.Times.TryReadInt64(out long time);
@@ -141,13 +154,17 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         _schedules.Save(slot, ref schedule);
         ScheduleSpec spec = SpecOf(schedule);
         bool isLastMissed = schedule.Times[0] >= _entry.Now - JobLimits.MissedScheduleMs;
-        bool isDropped = time < _entry.Now - JobLimits.MissedScheduleMs && (spec.Missed == MissedChoice.Skip || (spec.Missed == MissedChoice.One && !isLastMissed));
-        if (schedule.Paused || isDropped || (spec.SkipsOverlap && schedule.Unfinished > 0)) return;
+        bool isDropped =
+            time < _entry.Now - JobLimits.MissedScheduleMs
+            && (spec.Missed == MissedChoice.Skip || (spec.Missed == MissedChoice.One && !isLastMissed));
+        if (schedule.Paused || isDropped || (spec.SkipsOverlap && schedule.Unfinished > 0))
+            return;
         _entry.NeedsResult = false;
         ResultCode code = EnqueueFor(slot, spec, time);
         _entry.MixOutcome((ulong)code);
         _entry.Output.FireCodes.Add(code);
-        if (code == ResultCode.Ok) return;
+        if (code == ResultCode.Ok)
+            return;
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
         _schedules.Save(slot, ref schedule);
@@ -157,7 +174,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, long time)
     {
         ResultCode code = enqueues.Apply(spec.Enqueue, _schedules.Load(slot).NameText(), time);
-        if (code != ResultCode.Ok) return code;
+        if (code != ResultCode.Ok)
+            return code;
         ScheduleRecord schedule = _schedules.Load(slot);
         (schedule.LastSequence, schedule.LastSlot) = (_jobs.Load(enqueues.LastSlot).Sequence, enqueues.LastSlot);
         _schedules.Save(slot, ref schedule);
@@ -176,12 +194,16 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             spec.EveryMs,
             spec.Missed,
             schedule.KnownThroughMs,
-            JobLimits.KnownScheduleTimes - schedule.Count);
+            JobLimits.KnownScheduleTimes - schedule.Count
+        );
     }
 
     private ScheduleSpec SpecOf(in ScheduleRecord schedule)
     {
-        Invariant.That(ScheduleSpec.TryRead(_schedules.ReadSpec(schedule), out ScheduleSpec spec), "a stored schedule can be read");
+        Invariant.That(
+            ScheduleSpec.TryRead(_schedules.ReadSpec(schedule), out ScheduleSpec spec),
+            "a stored schedule can be read"
+        );
         return spec;
     }
 
@@ -195,7 +217,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         writer.WriteBool(schedule.Paused);
         writer.WriteInt64(schedule.KnownThroughMs);
         writer.WriteArrayHeader(schedule.Count);
-        foreach (long time in ((ReadOnlySpan<long>)schedule.Times)[..schedule.Count]) writer.WriteInt64(time);
+        foreach (long time in ((ReadOnlySpan<long>)schedule.Times)[..schedule.Count])
+            writer.WriteInt64(time);
         writer.WriteUInt64(schedule.LastSequence);
         writer.WriteInt64(schedule.LastSlot);
         writer.WriteInt64OrNil(schedule.ErrorAtMs == 0 ? null : schedule.ErrorAtMs);

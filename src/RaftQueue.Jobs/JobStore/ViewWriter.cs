@@ -21,19 +21,33 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     {
         RareFields rare = _jobs.Rare(job);
         _jobs.Run.Load(job.Run);
-        if (rare.MovedTo.Id.Sequence == 0) rare.MovedTo = default; // the move to another shard is still in flight
+        if (rare.MovedTo.Id.Sequence == 0)
+            rare.MovedTo = default; // the move to another shard is still in flight
         bool isMoved = !rare.Origin.IsNone || !rare.MovedTo.IsNone;
         bool hasGroup = !rare.Group.IsEmpty;
         ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready ? limited.HeldBackBy(job) : default;
         bool showsLimits = job.IsLimited || !heldBackBy.IsEmpty;
-        bool depends = parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.HasDependents(job.Sequence));
-        writer.WriteArrayHeader(showsLimits ? JobView.LimitedFieldCount : depends ? JobView.DependentFieldCount : hasGroup ? JobView.GroupedFieldCount : isMoved ? JobView.MovedFieldCount : JobView.FieldCount);
+        bool depends =
+            parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.HasDependents(job.Sequence));
+        writer.WriteArrayHeader(
+            showsLimits ? JobView.LimitedFieldCount
+            : depends ? JobView.DependentFieldCount
+            : hasGroup ? JobView.GroupedFieldCount
+            : isMoved ? JobView.MovedFieldCount
+            : JobView.FieldCount
+        );
         writer.WriteUInt64(job.Sequence);
         writer.WriteInt64(slot);
         writer.WriteString(_queues.At(job.Queue).Name);
         JobContent.Write(writer, rare.Content, withLists: parts.HasFlag(JobParts.TagsAndHeaders));
         writer.WriteInt64((byte)job.State);
-        writer.WriteInt64((byte)(job.AwaitsDependencies ? JobReason.Dependency : !heldBackBy.IsEmpty ? JobReason.Limit : job.Reason));
+        writer.WriteInt64(
+            (byte)(
+                job.AwaitsDependencies ? JobReason.Dependency
+                : !heldBackBy.IsEmpty ? JobReason.Limit
+                : job.Reason
+            )
+        );
         writer.WriteInt64(job.Priority);
         writer.WriteInt64(job.Attempt);
         writer.WriteInt64(job.MaxAttempts);
@@ -49,20 +63,30 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         WriteRun(writer, job, parts, maxBytes);
         writer.WriteStringOrNil(rare.Schedule);
         writer.WriteInt64OrNil(rare.Schedule.IsEmpty ? null : rare.ScheduledForMs);
-        if (!isMoved && !hasGroup && !depends && !showsLimits) return;
+        if (!isMoved && !hasGroup && !depends && !showsLimits)
+            return;
         rare.Origin.Write(writer);
         rare.MovedTo.Write(writer);
-        if (!hasGroup && !depends && !showsLimits) return;
+        if (!hasGroup && !depends && !showsLimits)
+            return;
         writer.WriteString(rare.Group);
-        if (!depends && !showsLimits) return;
+        if (!depends && !showsLimits)
+            return;
         WriteDependencies(writer, job, depends, rare.DependsOn, maxBytes);
-        if (!showsLimits) return;
+        if (!showsLimits)
+            return;
         writer.WriteRawOrNil(rare.Limits);
         writer.WriteStringOrNil(heldBackBy);
     }
 
     /// <summary>Writes the job's dependencies as <see cref="DependencyRow"/>s, followed by its first dependents.</summary>
-    private void WriteDependencies(in MessagePackWriter writer, in JobRecord job, bool isIncluded, ReadOnlySpan<byte> dependsOn, int maxBytes)
+    private void WriteDependencies(
+        in MessagePackWriter writer,
+        in JobRecord job,
+        bool isIncluded,
+        ReadOnlySpan<byte> dependsOn,
+        int maxBytes
+    )
     {
         if (!isIncluded)
         {
@@ -83,7 +107,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     public void CaptureAwaited(long slot, in JobRecord job)
     {
         var id = new JobId(job.Sequence, _state.Shard, slot);
-        if (_entry.Output.IsAwaited?.Invoke(id) != true || _entry.Output.AwaitedBytes > ApplyOutput.MaxAwaitedBytes) return;
+        if (_entry.Output.IsAwaited?.Invoke(id) != true || _entry.Output.AwaitedBytes > ApplyOutput.MaxAwaitedBytes)
+            return;
         using var shown = new PooledBuffer();
         WriteJob(new MessagePackWriter(shown), slot, job, JobParts.All);
         _entry.Output.AwaitedBytes += shown.Length;
@@ -93,7 +118,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     private void WritePayload(in MessagePackWriter writer, in JobRecord job, JobParts parts, int maxBytes)
     {
         writer.WriteInt64((byte)job.PayloadKind);
-        int maxLength = parts.HasFlag(JobParts.Payload) ? int.MaxValue : parts.HasFlag(JobParts.PayloadStart) ? JobLimits.PayloadPreviewBytes : 0;
+        int maxLength =
+            parts.HasFlag(JobParts.Payload) ? int.MaxValue
+            : parts.HasFlag(JobParts.PayloadStart) ? JobLimits.PayloadPreviewBytes
+            : 0;
         if (maxLength == 0 || job.PayloadKind == PayloadKind.None || job.Payload.Length > maxBytes)
         {
             writer.WriteNil();
@@ -110,8 +138,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         RunData run = _jobs.Run;
         writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Result) && run.Result.Length <= maxBytes ? run.Result : default);
         writer.WriteBinaryOrNil(parts.HasFlag(JobParts.Progress) ? run.Progress : default);
-        if (!parts.HasFlag(JobParts.Error)) writer.WriteNil();
-        else writer.WriteStringOrNil(job.EndedByDependency ? Dependencies.ErrorOf(job) : run.LastError);
+        if (!parts.HasFlag(JobParts.Error))
+            writer.WriteNil();
+        else
+            writer.WriteStringOrNil(job.EndedByDependency ? Dependencies.ErrorOf(job) : run.LastError);
         writer.WriteBool(job.Has(JobFlags.CancelRequested));
         WriteAttempts(writer, parts.HasFlag(JobParts.Attempts) ? run.AttemptCount : 0);
         if (job.State != JobState.Leased)
@@ -148,11 +178,14 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteArrayHeader(QueueView.FieldCount);
         writer.WriteString(queue.Name);
         byte[] settings = _queues.ReadSettings(queue);
-        if (settings.Length == 0) writer.WriteMapHeader(0);
-        else writer.WriteRaw(settings);
+        if (settings.Length == 0)
+            writer.WriteMapHeader(0);
+        else
+            writer.WriteRaw(settings);
         writer.WriteBool(queue.Record.Paused);
         writer.WriteArrayHeader(JobStates.Count);
-        for (int each = 0; each < JobStates.Count; each++) writer.WriteInt64(queue.Count((JobState)each));
+        for (int each = 0; each < JobStates.Count; each++)
+            writer.WriteInt64(queue.Count((JobState)each));
         writer.WriteInt64OrNil(OldestReadyAt(queue));
         writer.WriteInt64(queue.Record.EnqueuedTotal);
         writer.WriteInt64(queue.Record.SucceededTotal);
@@ -177,16 +210,19 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         for (int priority = 0; priority < QueueState.Priorities; priority++)
         {
             long next = queue.NextReady(priority);
-            if (next == 0) continue;
+            if (next == 0)
+                continue;
             long due = Math.Min(_jobs.Load(next).RunAt, Math.Max(_entry.Now, _state.Root.LastTimestampMs));
-            if (oldest is null || due < oldest) oldest = due;
+            if (oldest is null || due < oldest)
+                oldest = due;
         }
 
         return oldest;
     }
 
     /// <summary>Writes a changed job as the command's result.</summary>
-    public void WriteJobResult(long slot) => WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.MaxInlineBytes);
+    public void WriteJobResult(long slot) =>
+        WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.MaxInlineBytes);
 
     /// <summary>
     /// Writes the result of a command that configured a queue: whether the queue was created, and the queue itself.

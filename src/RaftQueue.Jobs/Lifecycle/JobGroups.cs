@@ -28,7 +28,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public bool TryEnterGroup(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasGroupSlot)) return true;
+        if (!job.Has(JobFlags.Grouped) || job.Has(JobFlags.HasGroupSlot))
+            return true;
         long group = GroupOf(job);
         if (IsOpen(queue, group))
         {
@@ -61,7 +62,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// </summary>
     public void LeaveGroup(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.HasGroupSlot)) return;
+        if (!job.Has(JobFlags.HasGroupSlot))
+            return;
         long group = GroupOf(job);
         queue.Groups.ReleaseSlot(group, job.Sequence, slot);
         job.Clear(JobFlags.HasGroupSlot);
@@ -72,7 +74,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public bool TryAdmitNext(QueueState queue, long group)
     {
         long slot = queue.Groups.FirstWaiting(group);
-        if (slot == 0 || !queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency)) return false;
+        if (slot == 0 || !queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency))
+            return false;
         JobRecord job = _jobs.Load(slot);
         states.AdmitToGroup(queue, group, slot, ref job);
         return true;
@@ -81,9 +84,11 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     /// <summary>Schedules the admission of waiting jobs if a settings change has raised the group concurrency.</summary>
     public void ScheduleAdmission(QueueState queue, int previousConcurrency)
     {
-        if (queue.Settings.GroupConcurrency <= previousConcurrency) return;
+        if (queue.Settings.GroupConcurrency <= previousConcurrency)
+            return;
         queue.Record.AdmittedThrough = 0;
-        if (queue.Record.IsAdmitting) return;
+        if (queue.Record.IsAdmitting)
+            return;
         queue.Record.IsAdmitting = true;
         _timers.Insert(TimerKind.Groups, _entry.Now, 0, queue.Page.Value);
     }
@@ -95,7 +100,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         var last = new TreeEntry(queue.Record.AdmittedThrough, TreeEntry.MaxSequence, TreeEntry.MaxValue);
         if (queue.Groups.TryNext(last, out TreeEntry next))
         {
-            if (!TryAdmitNext(queue, next.Time)) queue.Record.AdmittedThrough = next.Time;
+            if (!TryAdmitNext(queue, next.Time))
+                queue.Record.AdmittedThrough = next.Time;
             return;
         }
 
@@ -113,12 +119,24 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         while (skipped is not { Count: >= MaxSkippedWhenPullingAhead })
         {
             TreeEntry last = entry;
-            if (!(skipped is null ? queue.Scheduled.Entries.TryFirst(out entry) : queue.Scheduled.Entries.TryNext(last, out entry))) return false;
-            if (entry.Time > until) return false;
+            if (
+                !(
+                    skipped is null
+                        ? queue.Scheduled.Entries.TryFirst(out entry)
+                        : queue.Scheduled.Entries.TryNext(last, out entry)
+                )
+            )
+                return false;
+            if (entry.Time > until)
+                return false;
             JobRecord job = _jobs.Load(entry.Value);
             long? group = job.Has(JobFlags.Grouped) ? GroupOf(job) : null;
-            bool hasTurn = group is null || job.Has(JobFlags.HasGroupSlot) || (IsOpen(queue, group.Value) && skipped?.Contains(group) != true);
-            if (hasTurn && states.Limited.HasCapacity(job)) return true;
+            bool hasTurn =
+                group is null
+                || job.Has(JobFlags.HasGroupSlot)
+                || (IsOpen(queue, group.Value) && skipped?.Contains(group) != true);
+            if (hasTurn && states.Limited.HasCapacity(job))
+                return true;
             (skipped ??= []).Add(group);
         }
 

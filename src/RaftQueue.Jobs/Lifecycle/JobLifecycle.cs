@@ -7,7 +7,8 @@ namespace RaftQueue.Jobs;
 /// Implements the job state transitions listed in docs/architecture.md. Every method that puts a job into a new state also saves
 /// it, so the caller's copy is stale afterwards.
 /// </summary>
-internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle.JobEnded ended) : JobStorePart(state)
+internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueLimits limits, JobLifecycle.JobEnded ended)
+    : JobStorePart(state)
 {
     private readonly StateChanges _states = states;
     private readonly JobGroups _groups = states.Groups;
@@ -32,16 +33,19 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Leave(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
         job.BorrowsGroupSlot = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasGroupSlot);
-        if (job.BorrowsGroupSlot) JobGroups.AcquireGroupSlot(queue, _groups.GroupOf(job), slot, ref job);
+        if (job.BorrowsGroupSlot)
+            JobGroups.AcquireGroupSlot(queue, _groups.GroupOf(job), slot, ref job);
         job.State = JobState.Leased;
         job.Set(JobFlags.Started);
-        if (job.Attempt < uint.MaxValue) job.Attempt++;
+        if (job.Attempt < uint.MaxValue)
+            job.Attempt++;
         job.Version++;
         job.Fence = ++_state.Root.LastFence;
         job.LastEnd = LeaseEnd.None;
         job.Time = _entry.Now + Math.Min(leaseMs, _jobs.Rare(job).TimeoutMs ?? long.MaxValue);
         _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
-        if (job.Has(JobFlags.HoldsKey) && job.Has(JobFlags.KeyUntilLeased)) ReleaseKey(slot, ref job);
+        if (job.Has(JobFlags.HoldsKey) && job.Has(JobFlags.KeyUntilLeased))
+            ReleaseKey(slot, ref job);
         _jobs.Run.Load(job.Run);
         _jobs.Run.Begin(job.Attempt, worker, _entry.Now, leaseKey);
         job.Run = _jobs.Run.Save(job.Run);
@@ -59,12 +63,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public void EndAttempt(QueueState queue, ref JobRecord job, LeaseEnd end, AttemptOutcome outcome, ReadOnlySpan<byte> error)
     {
-        if (outcome != AttemptOutcome.Succeeded && job.Has(JobFlags.CancelRequested)) outcome = AttemptOutcome.Cancelled;
+        if (outcome != AttemptOutcome.Succeeded && job.Has(JobFlags.CancelRequested))
+            outcome = AttemptOutcome.Cancelled;
         job.LastEnd = end;
         job.Version++;
         EndLease(job);
         _jobs.Run.End(outcome, error, _entry.Now);
-        if (outcome != AttemptOutcome.Released) _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
+        if (outcome != AttemptOutcome.Released)
+            _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
     }
 
     /// <summary>
@@ -74,7 +80,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void EndLease(in JobRecord job)
     {
         _jobs.Run.Load(job.Run);
-        if (_jobs.Run.LeaseKey != 0) _idempotency.LeaseEnded(_jobs.Run.LeaseKey);
+        if (_jobs.Run.LeaseKey != 0)
+            _idempotency.LeaseEnded(_jobs.Run.LeaseKey);
     }
 
     /// <summary>
@@ -101,14 +108,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Run.FinishedAt = _entry.Now;
         SaveRun(ref job);
         _state.Dependencies.JobFinished(job.Sequence, state, _jobs.Run.Result, _entry.Now);
-        if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow)) ReleaseKey(slot, ref job);
+        if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
+            ReleaseKey(slot, ref job);
         RareFields rare = _jobs.Rare(job);
-        job.Time = _entry.Now + (state == JobState.Dead
-            ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs
-            : rare.KeepMs ?? _state.Settings.DefaultKeepMs);
+        job.Time =
+            _entry.Now
+            + (
+                state == JobState.Dead
+                    ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs
+                    : rare.KeepMs ?? _state.Settings.DefaultKeepMs
+            );
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
         // A dead job outlives the jobs that share its page, and would otherwise keep that page allocated on its own.
-        if (state == JobState.Dead) _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
+        if (state == JobState.Dead)
+            _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
         job.State = state;
         job.Reason = reason;
         _jobs.PushBack(ref state == JobState.Dead ? ref queue.Record.Dead : ref queue.Record.Finished, slot, ref job);
@@ -116,7 +129,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
         _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         ended(queue, slot, ref job);
-        if (_finishedIn is { } other && other != queue) ScheduleTrim(other);
+        if (_finishedIn is { } other && other != queue)
+            ScheduleTrim(other);
         _finishedIn = queue;
     }
 
@@ -125,7 +139,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public bool TryCancel(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested))) return false;
+        if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested)))
+            return false;
         if (job.State != JobState.Leased)
         {
             Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: false);
@@ -143,7 +158,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public bool TryFinishCancelled(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.CancelRequested)) return false;
+        if (!job.Has(JobFlags.CancelRequested))
+            return false;
         Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: true);
         return true;
     }
@@ -154,10 +170,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public bool TryFinishFailed(QueueState queue, long slot, ref JobRecord job, bool dead)
     {
-        if (TryFinishCancelled(queue, slot, ref job)) return true;
-        if (dead) Finish(queue, slot, ref job, JobState.Dead, JobReason.Nacked, runLoaded: true);
-        else if (job.Attempt >= job.MaxAttempts) Finish(queue, slot, ref job, JobState.Dead, JobReason.Attempts, runLoaded: true);
-        else return false;
+        if (TryFinishCancelled(queue, slot, ref job))
+            return true;
+        if (dead)
+            Finish(queue, slot, ref job, JobState.Dead, JobReason.Nacked, runLoaded: true);
+        else if (job.Attempt >= job.MaxAttempts)
+            Finish(queue, slot, ref job, JobState.Dead, JobReason.Attempts, runLoaded: true);
+        else
+            return false;
         return true;
     }
 
@@ -173,7 +193,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <summary>Returns the time at which the most recent attempt reaches the job's timeout.</summary>
     public long AttemptDeadline(in JobRecord job)
     {
-        if (_jobs.Rare(job).TimeoutMs is not { } timeoutMs) return long.MaxValue;
+        if (_jobs.Rare(job).TimeoutMs is not { } timeoutMs)
+            return long.MaxValue;
         _jobs.Run.Load(job.Run);
         return _jobs.Run.StartedAt + timeoutMs;
     }
@@ -184,10 +205,13 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public void ExpireLease(QueueState queue, long slot, ref JobRecord job)
     {
-        if (AttemptDeadline(job) <= job.Time) EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
-        else EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
+        if (AttemptDeadline(job) <= job.Time)
+            EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
+        else
+            EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
         CountFailure(queue);
-        if (TryFinishFailed(queue, slot, ref job, dead: false)) return;
+        if (TryFinishFailed(queue, slot, ref job, dead: false))
+            return;
         _states.Leave(queue, slot, ref job);
         job.Time = job.RunAt;
         WaitForRetry(queue, slot, ref job, delayMs: null);
@@ -225,7 +249,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <summary>Invalidates the token of an expired lease, because the job has been changed or restarted.</summary>
     public static void InvalidateExpiredToken(ref JobRecord job)
     {
-        if (job.LastEnd == LeaseEnd.Expiry) job.LastEnd = LeaseEnd.None;
+        if (job.LastEnd == LeaseEnd.Expiry)
+            job.LastEnd = LeaseEnd.None;
     }
 
     /// <summary>Marks the job as dead because it was not leased in time.</summary>
@@ -235,8 +260,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <summary>Makes a finished job invisible to readers. Its record is kept for as long as it holds a unique key.</summary>
     public void Evict(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State == JobState.Leased) EndLease(job); // the job's queue has been deleted
-        if (!_state.Dependencies.IsEmpty) Unlink(slot, job);
+        if (job.State == JobState.Leased)
+            EndLease(job); // the job's queue has been deleted
+        if (!_state.Dependencies.IsEmpty)
+            Unlink(slot, job);
         _states.Leave(queue, slot, ref job);
         _states.PublishRemoval(queue, slot, job);
         _groups.LeaveGroup(queue, slot, ref job);
@@ -250,7 +277,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         queue.Record.HeldKeys++;
         StateChanges.StopAwaiting(ref job);
         // the job was deleted, and its remaining record must not look like a waiting job
-        if (!job.State.IsFinished()) job.State = JobState.Cancelled;
+        if (!job.State.IsFinished())
+            job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);
         _jobs.FreeBlob(job.Run);
         job.Run = default;
@@ -267,15 +295,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
         for (int i = 0; i < stored.Count; i++)
-            _state.Dependencies.RemoveDependent(stored[i], DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure));
+            _state.Dependencies.RemoveDependent(
+                stored[i],
+                DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure)
+            );
     }
 
     /// <summary>Deletes a job in any state. A leased job is deleted only together with its queue.</summary>
     public void Delete(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.State.IsFinished()) _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
+        if (!job.State.IsFinished())
+            _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
         _states.DisarmExpiry(slot, ref job);
-        if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow)) ReleaseKey(slot, ref job);
+        if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
+            ReleaseKey(slot, ref job);
         Evict(queue, slot, ref job);
     }
 
@@ -309,7 +342,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     public void Free(long slot, in JobRecord job)
     {
-        if (job.Has(JobFlags.HadKey)) _keys.RemoveFormerHolder(job.Queue, _jobs.Rare(job).UniqueKey, slot);
+        if (job.Has(JobFlags.HadKey))
+            _keys.RemoveFormerHolder(job.Queue, _jobs.Rare(job).UniqueKey, slot);
         _jobs.Free(slot, job);
     }
 
@@ -338,14 +372,16 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public void TrimAfterFinish()
     {
-        if (_finishedIn is not { } queue) return;
+        if (_finishedIn is not { } queue)
+            return;
         _finishedIn = null;
         TrimAfterFinishIn(queue);
     }
 
     public void TrimAfterFinishIn(QueueState queue)
     {
-        if (queue.KeptFinished > KeepFinished(queue)) EvictOldest(queue);
+        if (queue.KeptFinished > KeepFinished(queue))
+            EvictOldest(queue);
         ScheduleTrim(queue);
     }
 
@@ -360,18 +396,26 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     public void ScheduleTrim(QueueState queue)
     {
-        if (queue.Record.Trimming || queue.KeptFinished <= KeepFinished(queue)) return;
+        if (queue.Record.Trimming || queue.KeptFinished <= KeepFinished(queue))
+            return;
         queue.Record.Trimming = true;
         _queues.MarkDirty(queue);
         _timers.Insert(TimerKind.Trim, _entry.Now, 0, queue.Page.Value);
     }
 
     /// <summary>
-    /// Sets the state in which a finished job is retained until <paramref name="retainUntil"/>: cancelled if it has moved, otherwise
-    /// dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name, which later settings
-    /// changes do not affect.
+    /// Sets the state in which a finished job is retained until <paramref name="retainUntil"/>: cancelled if it has moved,
+    /// otherwise dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name, which later
+    /// settings changes do not affect.
     /// </summary>
-    public void Retain(QueueState queue, long slot, ref JobRecord job, JobState state, long retainUntil, scoped in JobReference movedTo)
+    public void Retain(
+        QueueState queue,
+        long slot,
+        ref JobRecord job,
+        JobState state,
+        long retainUntil,
+        scoped in JobReference movedTo
+    )
     {
         _states.Leave(queue, slot, ref job);
         job.Time = retainUntil;

@@ -30,17 +30,21 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <summary>Adds a ready job to its wait list.</summary>
     public void Enter(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.Returned)) job.Previous = ++queue.Record.LastTurn;
+        if (!job.Has(JobFlags.Returned))
+            job.Previous = ++queue.Record.LastTurn;
         queue.Record.ReadyLimited++;
         TreeEntry entry = EntryOf(job, slot);
         bool hasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first);
         queue.Limited.Add(entry);
         CountReady(queue, job, 1);
-        if (hasFirst && first.IsBefore(entry)) return;
-        if (hasFirst) queue.Limited.RemoveHead(first);
+        if (hasFirst && first.IsBefore(entry))
+            return;
+        if (hasFirst)
+            queue.Limited.RemoveHead(first);
         bool wasOpen = hasFirst && Close(queue, first, job);
         OpenOrHold(queue, entry, job);
-        if (wasOpen) OpenSuccessors(queue, job);
+        if (wasOpen)
+            OpenSuccessors(queue, job);
     }
 
     /// <summary>Removes a job that is no longer ready from its wait list.</summary>
@@ -50,13 +54,16 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         bool wasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first) && first == entry;
         bool wasOpen = wasFirst && Close(queue, entry, job);
         queue.Limited.Remove(entry);
-        if (wasFirst) queue.Limited.RemoveHead(entry);
+        if (wasFirst)
+            queue.Limited.RemoveHead(entry);
         CountReady(queue, job, -1);
         queue.Record.ReadyLimited--;
         job.Previous = 0L;
         job.Clear(JobFlags.Returned);
-        if (wasFirst && queue.Limited.TryFirst(entry.Time, out TreeEntry next)) OpenOrHold(queue, next, _jobs.Load(next.Value));
-        if (wasOpen) OpenSuccessors(queue, job);
+        if (wasFirst && queue.Limited.TryFirst(entry.Time, out TreeEntry next))
+            OpenOrHold(queue, next, _jobs.Load(next.Value));
+        if (wasOpen)
+            OpenSuccessors(queue, job);
     }
 
     /// <summary>
@@ -67,17 +74,20 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
     public long Next(QueueState queue, ref int steps, int wantedJobs)
     {
-        if (queue.Record.ReadyLimited == 0) return 0;
+        if (queue.Record.ReadyLimited == 0)
+            return 0;
         foreach (byte[] name in Reservations.Released)
         {
-            if (_uses.FreePermits(name, _entry.Now) > 0) OpenNext(queue, _state.NumberOf(name));
+            if (_uses.FreePermits(name, _entry.Now) > 0)
+                OpenNext(queue, _state.NumberOf(name));
         }
 
         for (; steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
         {
             JobRecord job = _jobs.Load(open.Value);
             byte[] full = FirstExhaustedLimit(job).ToArray();
-            if (full.Length == 0) return open.Value;
+            if (full.Length == 0)
+                return open.Value;
             TreeEntry first = EntryOf(job, open.Value);
             Close(queue, first, job);
             Hold(queue, first, full);
@@ -105,12 +115,13 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// </summary>
     public bool HasCapacity(in JobRecord job, bool starts = true)
     {
-        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
             long free = starts
                 ? _uses.FreePermits(names.Current, _state.Now, job.Sequence)
                 : _uses.FreeSlots(names.Current, _state.Now, job.Sequence);
-            if (free <= 0) return false;
+            if (free <= 0)
+                return false;
         }
 
         return true;
@@ -121,9 +132,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// </summary>
     public ReadOnlySpan<byte> HeldBackBy(in JobRecord job)
     {
-        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.IsShownAsFull(names.Current, _state.Now, job.Sequence)) return names.Current;
+            if (_uses.IsShownAsFull(names.Current, _state.Now, job.Sequence))
+                return names.Current;
         }
 
         return default;
@@ -137,12 +149,17 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         long ready = queue.Count(JobState.Ready);
         byte[] ofQueue = queue.Settings.Defaults.Limits;
-        if (ready == 0 || (ofQueue.Length == 0 && queue.Record.ReadyLimited == 0)) return [];
+        if (ready == 0 || (ofQueue.Length == 0 && queue.Record.ReadyLimited == 0))
+            return [];
         var needed = new List<(byte[] Name, long Jobs)>();
-        for (var names = new LimitNames(ofQueue); names.MoveNext();) needed.Add((names.Current.ToArray(), ready));
-        needed.AddRange(queue.Limited.Counts.ByReadyJobs(_jobs.Blobs)
-            .Take(MaxLimitsExamined)
-            .Where(own => !LimitNames.Contains(ofQueue, own.Name)));
+        for (var names = new LimitNames(ofQueue); names.MoveNext(); )
+            needed.Add((names.Current.ToArray(), ready));
+        needed.AddRange(
+            queue
+                .Limited.Counts.ByReadyJobs(_jobs.Blobs)
+                .Take(MaxLimitsExamined)
+                .Where(own => !LimitNames.Contains(ofQueue, own.Name))
+        );
         return [.. needed.Where(limit => _uses.IsShownAsFull(limit.Name, _state.Now)).Take(MaxHeldBy)];
     }
 
@@ -151,7 +168,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         long? oldest = null;
         // Turns are comparable within one priority, and separately for jobs that were handed back.
-        for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first);)
+        for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
             from = ((first.Sequence >> TurnBits) + 1) << TurnBits;
@@ -163,30 +180,37 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <summary>Returns whether jobs of the queue are waiting for another shard to grant or deny a request for permits.</summary>
     public bool AwaitsResponse(QueueState queue, long now) =>
         (queue.HasLimits && _uses.AwaitsResponse(queue.Limited.QueueHeldBy, now))
-        || (queue.Record.ReadyLimited > 0
-            && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now)));
+        || (
+            queue.Record.ReadyLimited > 0
+            && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now))
+        );
 
     /// <summary>Acquires the job's permits when it is leased, or when its expired lease is restored.</summary>
     public void AcquirePermits(in JobRecord job, bool starts)
     {
         byte[] limits = _state.AllLimitsOf(job);
-        if (limits.Length == 0) return;
+        if (limits.Length == 0)
+            return;
         QueueState queue = _queues.At(job.Queue);
         CountLeased(queue, job, 1);
-        for (var names = new LimitNames(limits); names.MoveNext();)
+        for (var names = new LimitNames(limits); names.MoveNext(); )
         {
-            if (starts) _uses.Start(names.Current, _entry.Now, backlog: queue.Count(JobState.Ready) - 1);
-            else _uses.AddRunning(names.Current, 1, _entry.Now);
+            if (starts)
+                _uses.Start(names.Current, _entry.Now, backlog: queue.Count(JobState.Ready) - 1);
+            else
+                _uses.AddRunning(names.Current, 1, _entry.Now);
         }
 
-        if (starts) Reservations.NoteStart(job, limits);
+        if (starts)
+            Reservations.NoteStart(job, limits);
     }
 
     /// <summary>Releases the job's permits when its lease ends.</summary>
     public void ReleasePermits(in JobRecord job)
     {
-        if (job.IsLimited) CountLeased(_queues.At(job.Queue), job, -1);
-        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        if (job.IsLimited)
+            CountLeased(_queues.At(job.Queue), job, -1);
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
             _uses.AddRunning(names.Current, -1, _entry.Now);
     }
 
@@ -194,18 +218,23 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public void Reevaluate(in TreeEntry timer)
     {
         LimitUses.Offer offer = _uses.OnTimer(timer, _entry.Now);
-        if (offer.ReservedFor != 0) _entry.Wake(_queues.At(_jobs.Load(offer.ReservedFor).Queue));
-        if (offer.Queue.Value == 0) return;
+        if (offer.ReservedFor != 0)
+            _entry.Wake(_queues.At(_jobs.Load(offer.ReservedFor).Queue));
+        if (offer.Queue.Value == 0)
+            return;
         QueueState queue = _queues.At(offer.Queue.Value);
-        if (offer.IsWholeQueue) queue.Limited.QueueHeldBy = 0;
-        else OpenNext(queue, offer.Limit);
+        if (offer.IsWholeQueue)
+            queue.Limited.QueueHeldBy = 0;
+        else
+            OpenNext(queue, offer.Limit);
         _entry.Wake(queue);
     }
 
     /// <summary>Applies another shard's message about permits of a cluster-wide limit.</summary>
     public ResultCode ApplyPermitMessage(ReadOnlySpan<byte> body)
     {
-        if (!LimitPermitCommand.TryRead(body, out LimitPermitCommand message)) return ResultCode.InvalidCommand;
+        if (!LimitPermitCommand.TryRead(body, out LimitPermitCommand message))
+            return ResultCode.InvalidCommand;
         _uses.Receive(message, _entry.Now);
         return ResultCode.Ok;
     }
@@ -215,9 +244,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// </summary>
     private ReadOnlySpan<byte> FirstExhaustedLimit(in JobRecord job)
     {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.FreePermits(names.Current, _entry.Now) <= 0) return names.Current;
+            if (_uses.FreePermits(names.Current, _entry.Now) <= 0)
+                return names.Current;
         }
 
         return default;
@@ -225,13 +255,13 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     private void CountReady(QueueState queue, in JobRecord job, int jobs)
     {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
             queue.Limited.Counts.AddReady(_state.NumberOf(names.Current), names.Current, jobs, _jobs.Blobs);
     }
 
     private void CountLeased(QueueState queue, in JobRecord job, int jobs)
     {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
             queue.Limited.Counts.AddLeased(_state.NumberOf(names.Current), jobs);
     }
 
@@ -239,7 +269,11 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         bool isReturned = job.Has(JobFlags.Returned);
         long turn = isReturned ? (long)job.Sequence & ((1L << TurnBits) - 1) : (1L << TurnBits) | (long)job.Previous;
-        return new TreeEntry(_state.NumberOf(_jobs.LimitsOf(job)), ((long)(JobLimits.MaxPriority - job.Priority) << (TurnBits + 1)) | turn, slot);
+        return new TreeEntry(
+            _state.NumberOf(_jobs.LimitsOf(job)),
+            ((long)(JobLimits.MaxPriority - job.Priority) << (TurnBits + 1)) | turn,
+            slot
+        );
     }
 
     private void OpenOrHold(QueueState queue, in TreeEntry first, in JobRecord job)
@@ -247,8 +281,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
         ReadOnlySpan<byte> full = FirstExhaustedLimit(job);
         // A permit from another shard is requested only once a worker is available, so the list stays open until then.
-        if (full.IsEmpty || _uses.HasRemoteHome(full)) queue.Limited.Open(first);
-        else Hold(queue, first, full);
+        if (full.IsEmpty || _uses.HasRemoteHome(full))
+            queue.Limited.Open(first);
+        else
+            Hold(queue, first, full);
     }
 
     private void Hold(QueueState queue, in TreeEntry first, ReadOnlySpan<byte> full)
@@ -266,12 +302,15 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// <param name="job">Any job with the same limits. The head itself may have unsaved changes.</param>
     private bool Close(QueueState queue, in TreeEntry first, in JobRecord job)
     {
-        if (queue.Limited.Close(first)) return true;
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        if (queue.Limited.Close(first))
+            return true;
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
         {
             long limit = _state.NumberOf(names.Current);
-            if (!queue.Limited.RemoveHold(limit, first)) continue;
-            if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.RemoveHold(limit, queue.Page, _entry.Now);
+            if (!queue.Limited.RemoveHold(limit, first))
+                continue;
+            if (!queue.Limited.TryFirstHeld(limit, out _))
+                _uses.RemoveHold(limit, queue.Page, _entry.Now);
             return false;
         }
 
@@ -285,20 +324,25 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// </summary>
     private void OpenSuccessors(QueueState queue, in JobRecord job)
     {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
         {
             long limit = _state.NumberOf(names.Current);
-            if (!queue.Limited.TryFirstHeld(limit, out _)) continue;
-            if (_uses.FreePermits(names.Current, _entry.Now) > 0) OpenNext(queue, limit);
-            else _uses.Hold(names.Current, queue.Page, _entry.Now);
+            if (!queue.Limited.TryFirstHeld(limit, out _))
+                continue;
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0)
+                OpenNext(queue, limit);
+            else
+                _uses.Hold(names.Current, queue.Page, _entry.Now);
         }
     }
 
     private void OpenNext(QueueState queue, long limit)
     {
-        if (!queue.Limited.TryFirstHeld(limit, out TreeEntry held)) return;
+        if (!queue.Limited.TryFirstHeld(limit, out TreeEntry held))
+            return;
         queue.Limited.RemoveHold(limit, held);
-        if (!queue.Limited.TryFirstHeld(limit, out _)) _uses.RemoveHold(limit, queue.Page, _entry.Now);
+        if (!queue.Limited.TryFirstHeld(limit, out _))
+            _uses.RemoveHold(limit, queue.Page, _entry.Now);
         queue.Limited.Open(held);
     }
 }

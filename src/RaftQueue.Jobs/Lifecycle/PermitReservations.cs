@@ -43,16 +43,20 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     public void Nominate(QueueState queue)
     {
         long slot = FindNominee(queue);
-        if (slot != queue.Limited.Nominee) Withdraw(queue);
-        if (slot == 0) return;
+        if (slot != queue.Limited.Nominee)
+            Withdraw(queue);
+        if (slot == 0)
+            return;
         queue.Limited.Nominee = slot;
         queue.Limited.NominatedAt = _entry.Now;
         JobRecord job = _jobs.Load(slot);
         List<byte[]> needed = PermitsOf(job);
-        if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job))) return;
+        if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job)))
+            return;
         foreach (byte[] name in needed)
         {
-            if (RivalOn(name, job) is { } rival) DropClaims(rival);
+            if (RivalOn(name, job) is { } rival)
+                DropClaims(rival);
         }
 
         Claim(slot, job, _entry.Now + ClaimMs);
@@ -67,13 +71,16 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// </summary>
     public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
     {
-        for (var names = new LimitNames(limits); names.MoveNext();)
+        for (var names = new LimitNames(limits); names.MoveNext(); )
         {
             PermitClaim claim = _uses.ClaimOn(names.Current, _entry.Now);
-            if (claim == default || claim.ReservesSlot || claim.Sequence == job.Sequence) continue;
-            if (_uses.FreePermits(names.Current, _entry.Now) > 0) continue;
+            if (claim == default || claim.ReservesSlot || claim.Sequence == job.Sequence)
+                continue;
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0)
+                continue;
             JobRecord nominee = _jobs.Load(claim.Slot);
-            if (!Precedes(nominee, job) || PermitsOf(job).Count >= PermitsOf(nominee).Count) continue;
+            if (!Precedes(nominee, job) || PermitsOf(job).Count >= PermitsOf(nominee).Count)
+                continue;
             _queues.At(nominee.Queue).Limited.IsOvertaken = true;
             Claim(claim.Slot, nominee, claim.UntilMs);
         }
@@ -82,13 +89,15 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// <summary>Withdraws the nomination of a job that is leaving the ready state.</summary>
     public void Leave(QueueState queue, long slot, in JobRecord job)
     {
-        if (NomineeOf(queue) == slot) Withdraw(queue, job);
+        if (NomineeOf(queue) == slot)
+            Withdraw(queue, job);
     }
 
     /// <summary>Ends the nomination, if any. Must precede a change of the queue's limits.</summary>
     public void Withdraw(QueueState queue)
     {
-        if (NomineeOf(queue) is not 0 and long slot) Withdraw(queue, _jobs.Load(slot));
+        if (NomineeOf(queue) is not 0 and long slot)
+            Withdraw(queue, _jobs.Load(slot));
     }
 
     private static long NomineeOf(QueueState queue) =>
@@ -105,7 +114,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     {
         foreach (byte[] name in PermitsOf(job))
         {
-            if (_uses.ClaimOn(name, _entry.Now).Sequence == job.Sequence) SetClaim(name, default);
+            if (_uses.ClaimOn(name, _entry.Now).Sequence == job.Sequence)
+                SetClaim(name, default);
         }
     }
 
@@ -119,8 +129,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         bool isOvertaken = _queues.At(job.Queue).Limited.IsOvertaken;
         bool reserves = isOvertaken && !needed.Exists(name => _uses.IsRateExhaustedFor(name, MaxRateWaitMs, _entry.Now));
         bool reservesStarts = reserves && needed.TrueForAll(name => _uses.FreeSlots(name, _entry.Now, job.Sequence) > 0);
-        List<byte[]> lacking =
-            isOvertaken ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
+        List<byte[]> lacking = isOvertaken ? needed.FindAll(name => _uses.FreePermits(name, _entry.Now, job.Sequence) <= 0) : [];
         long longestLackingMs = lacking.Select(SpanMsOf).DefaultIfEmpty().Max();
         foreach (byte[] name in needed)
         {
@@ -128,14 +137,16 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
             SetClaim(name, new PermitClaim(slot, job.Sequence, untilMs, reserves, reservesStart));
         }
 
-        foreach (byte[] name in lacking) _uses.Request(name, 1, _entry.Now);
+        foreach (byte[] name in lacking)
+            _uses.Request(name, 1, _entry.Now);
     }
 
     private void SetClaim(byte[] name, PermitClaim claim)
     {
         PermitClaim before = _uses.ClaimOn(name, _entry.Now);
         bool releases = (before.ReservesSlot && !claim.ReservesSlot) || (before.ReservesStart && !claim.ReservesStart);
-        if (releases && !Released.Exists(other => other.AsSpan().SequenceEqual(name))) Released.Add(name);
+        if (releases && !Released.Exists(other => other.AsSpan().SequenceEqual(name)))
+            Released.Add(name);
         _uses.SetClaim(name, claim, _entry.Now);
     }
 
@@ -144,13 +155,18 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// <summary>Returns the job that has a claim on the limit, unless it is <paramref name="job"/> itself.</summary>
     private JobRecord? RivalOn(byte[] name, in JobRecord job) =>
         _uses.ClaimOn(name, _entry.Now) is { Slot: not 0 } claim && claim.Sequence != job.Sequence
-            ? _jobs.Load(claim.Slot) : null;
+            ? _jobs.Load(claim.Slot)
+            : null;
 
     private long FindNominee(QueueState queue)
     {
-        long found = queue.Limited.Heads(withSeveralLimits: !queue.HasLimits).Take(MaxWaitListsExamined).FirstOrDefault(IsEligible);
+        long found = queue
+            .Limited.Heads(withSeveralLimits: !queue.HasLimits)
+            .Take(MaxWaitListsExamined)
+            .FirstOrDefault(IsEligible);
         long plain = queue.HasLimits ? queue.NextReady() : 0;
-        if (plain == 0 || !IsEligible(plain)) return found;
+        if (plain == 0 || !IsEligible(plain))
+            return found;
         return found != 0 && Precedes(_jobs.Load(found), _jobs.Load(plain)) ? found : plain;
     }
 
@@ -163,9 +179,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private List<byte[]> PermitsOf(in JobRecord job)
     {
         var needed = new List<byte[]>();
-        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext();)
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (_state.Limits.For(names.Current) is not null) needed.Add(names.Current.ToArray());
+            if (_state.Limits.For(names.Current) is not null)
+                needed.Add(names.Current.ToArray());
         }
 
         return needed;

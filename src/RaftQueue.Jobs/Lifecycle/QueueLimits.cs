@@ -11,14 +11,16 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     /// <summary>Returns how many more jobs the queue's concurrency limit allows to be leased.</summary>
     public static long SlotsLeft(QueueState queue)
     {
-        if (queue.Settings.Concurrency is not { } max) return long.MaxValue;
+        if (queue.Settings.Concurrency is not { } max)
+            return long.MaxValue;
         long taken = queue.Count(JobState.Leased);
         return Math.Max(0, max - taken);
     }
 
     public long PermitsLeft(QueueState queue)
     {
-        if (queue.Settings.Rate is not { } rate) return long.MaxValue;
+        if (queue.Settings.Rate is not { } rate)
+            return long.MaxValue;
         long inSpan = rate.Permits - queue.StartedSince(Math.Max(_entry.Now, _state.Root.LastTimestampMs) - rate.PerMs);
         return Math.Max(0, Math.Min(inSpan, rate.Available(Debt(queue, rate))));
     }
@@ -32,7 +34,8 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     public void TakePermit(QueueState queue)
     {
         queue.RecordStart(_entry.Now);
-        if (queue.Settings.Rate is { } rate) SetDebt(queue, Debt(queue, rate) + rate.PerMs);
+        if (queue.Settings.Rate is { } rate)
+            SetDebt(queue, Debt(queue, rate) + rate.PerMs);
     }
 
     /// <summary>
@@ -41,7 +44,8 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     /// </summary>
     public void ChangeRate(QueueState queue, RateLimit? before)
     {
-        if (queue.Settings.Rate != before) SetDebt(queue, 0);
+        if (queue.Settings.Rate != before)
+            SetDebt(queue, 0);
     }
 
     public void SetDebt(QueueState queue, long debt)
@@ -55,12 +59,15 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     public void AwaitPermit(QueueState queue)
     {
         ref long at = ref queue.Record.PermitAt;
-        if (at != 0) _timers.Remove(TimerKind.Permit, at, 0, queue.Page.Value);
+        if (at != 0)
+            _timers.Remove(TimerKind.Permit, at, 0, queue.Page.Value);
         at = 0;
         if (queue.Settings.Rate is { } rate)
             at = Math.Max(_entry.Now + rate.MsUntilNext(Debt(queue, rate)), queue.FewerStartedFrom(rate.Permits, rate.PerMs));
-        if (at <= _entry.Now) at = 0;
-        if (at != 0) _timers.Insert(TimerKind.Permit, at, 0, queue.Page.Value);
+        if (at <= _entry.Now)
+            at = 0;
+        if (at != 0)
+            _timers.Insert(TimerKind.Permit, at, 0, queue.Page.Value);
         _queues.MarkDirty(queue);
     }
 }

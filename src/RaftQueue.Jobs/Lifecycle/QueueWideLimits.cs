@@ -18,10 +18,12 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
     /// </summary>
     public long ExpectedPermits(QueueState queue)
     {
-        if (!queue.HasLimits) return long.MaxValue;
-        if (queue.Limited.QueueHeldBy != 0) return 0;
+        if (!queue.HasLimits)
+            return long.MaxValue;
+        if (queue.Limited.QueueHeldBy != 0)
+            return 0;
         long free = long.MaxValue;
-        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext();)
+        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext(); )
             free = Math.Min(free, _uses.FreePermits(names.Current, _state.Now));
         return Math.Max(1, free);
     }
@@ -31,11 +33,13 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
     /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
     public bool CheckOrHold(QueueState queue, int wantedJobs)
     {
-        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext();)
+        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext(); )
         {
-            if (_uses.FreePermits(names.Current, _entry.Now) > 0) continue;
+            if (_uses.FreePermits(names.Current, _entry.Now) > 0)
+                continue;
             long limit = _state.NumberOf(names.Current);
-            if (queue.Limited.QueueHeldBy != limit) StopHolding(queue);
+            if (queue.Limited.QueueHeldBy != limit)
+                StopHolding(queue);
             queue.Limited.QueueHeldBy = limit;
             _uses.Hold(names.Current, queue.Page, _entry.Now, isWholeQueue: true);
             _uses.Request(names.Current, Math.Min(wantedJobs, queue.Count(JobState.Ready)), _entry.Now);
@@ -57,9 +61,10 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
 
     private void AddLeasedJobs(QueueState queue, ReadOnlySpan<byte> limits, ReadOnlySpan<byte> except, int sign)
     {
-        for (var names = new LimitNames(limits); names.MoveNext();)
+        for (var names = new LimitNames(limits); names.MoveNext(); )
         {
-            if (LimitNames.Contains(except, names.Current)) continue;
+            if (LimitNames.Contains(except, names.Current))
+                continue;
             // A job that names the limit itself holds its one permit either way.
             long jobs = queue.Count(JobState.Leased) - queue.Limited.Counts.Leased(_state.NumberOf(names.Current));
             _uses.AddRunning(names.Current, sign * jobs, _entry.Now);
@@ -68,7 +73,8 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
 
     private void StopHolding(QueueState queue)
     {
-        if (queue.Limited.QueueHeldBy is not 0 and long limit) _uses.RemoveHold(limit, queue.Page, _entry.Now, isWholeQueue: true);
+        if (queue.Limited.QueueHeldBy is not 0 and long limit)
+            _uses.RemoveHold(limit, queue.Page, _entry.Now, isWholeQueue: true);
         queue.Limited.QueueHeldBy = 0;
     }
 }

@@ -25,7 +25,8 @@ internal sealed class StateChanges : JobStorePart
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
         _operations.BeforeChange(slot, job);
-        if (job.State == JobState.Ready) Limited.Reservations.Leave(queue, slot, job);
+        if (job.State == JobState.Ready)
+            Limited.Reservations.Leave(queue, slot, job);
         switch (job.State)
         {
             case JobState.Scheduled:
@@ -47,7 +48,8 @@ internal sealed class StateChanges : JobStorePart
                 _timers.Remove(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
                 LeaveList(ref queue.Record.Leased, slot, ref job);
                 Limited.ReleasePermits(job);
-                if (queue.Settings.Concurrency is not null) _entry.Wake(queue);
+                if (queue.Settings.Concurrency is not null)
+                    _entry.Wake(queue);
                 break;
             case JobState.Dead:
                 _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
@@ -82,14 +84,23 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Publishes the removal of a job that has already left its state.</summary>
     public void PublishRemoval(QueueState queue, long slot, in JobRecord job)
     {
-        if (job.State.IsFinished()) _previousState = null;
+        if (job.State.IsFinished())
+            _previousState = null;
         PublishTransition(queue, slot, job, null);
     }
 
     private void PublishTransition(QueueState queue, long slot, in JobRecord job, JobState? state)
     {
         CountForSchedule(job, IsUnfinished(state) - IsUnfinished(_previousState));
-        if (_previousState != state && !queue.IsDeleted) _state.Events.Add(_entry.Index, new JobId(job.Sequence, _state.Shard, slot), queue.Name, _previousState, state, _entry.Now);
+        if (_previousState != state && !queue.IsDeleted)
+            _state.Events.Add(
+                _entry.Index,
+                new JobId(job.Sequence, _state.Shard, slot),
+                queue.Name,
+                _previousState,
+                state,
+                _entry.Now
+            );
         _previousState = null;
     }
 
@@ -116,12 +127,14 @@ internal sealed class StateChanges : JobStorePart
 
         job.State = JobState.Scheduled;
         _jobs.Move(slot, ref job, _state.DistrictOf(job.RunAt), _state.IsLarge);
-        if (retry) job.Set(JobFlags.Retrying);
+        if (retry)
+            job.Set(JobFlags.Retrying);
         (retry ? queue.Retries : queue.Scheduled).Insert(_timers, job.RunAt, job.Sequence, slot, _state.IsLarge);
         Enter(queue, slot, job);
         _jobs.Save(slot, job);
         _queues.MarkDirty(queue);
-        if (!retry) _entry.Wake(queue);
+        if (!retry)
+            _entry.Wake(queue);
     }
 
     /// <summary>Blocks the job until its dependencies are met.</summary>
@@ -148,15 +161,19 @@ internal sealed class StateChanges : JobStorePart
 
     public static void StopAwaiting(ref JobRecord job)
     {
-        if (job.AwaitsDependencies) job.Reason = JobReason.None;
+        if (job.AwaitsDependencies)
+            job.Reason = JobReason.None;
     }
 
     /// <summary>Appends the job to the ready jobs of its priority, or blocks it if its group is busy.</summary>
     public void MakeReady(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!Groups.TryEnterGroup(queue, slot, ref job)) return;
-        if (job.IsLimited) Limited.Enter(queue, slot, ref job);
-        else _jobs.PushBack(ref queue.Ready(job.Priority), slot, ref job);
+        if (!Groups.TryEnterGroup(queue, slot, ref job))
+            return;
+        if (job.IsLimited)
+            Limited.Enter(queue, slot, ref job);
+        else
+            _jobs.PushBack(ref queue.Ready(job.Priority), slot, ref job);
         CountReady(queue, slot, ref job);
     }
 
@@ -178,8 +195,10 @@ internal sealed class StateChanges : JobStorePart
     public void Return(QueueState queue, long slot, ref JobRecord job)
     {
         job.Set(JobFlags.Returned);
-        if (job.IsLimited) Limited.Enter(queue, slot, ref job);
-        else queue.Returned.Add(job, slot);
+        if (job.IsLimited)
+            Limited.Enter(queue, slot, ref job);
+        else
+            queue.Returned.Add(job, slot);
         CountReady(queue, slot, ref job);
     }
 
@@ -195,7 +214,8 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Sets the timer that marks the job as dead unless it is leased in time.</summary>
     public void ArmExpiry(long slot, ref JobRecord job, long? expireAfterMs)
     {
-        if (expireAfterMs is not { } after) return;
+        if (expireAfterMs is not { } after)
+            return;
         job.Set(JobFlags.Expires);
         job.Time = job.RunAt + after;
         _timers.Insert(TimerKind.Expiry, job.Time, job.Sequence, slot);
@@ -203,7 +223,8 @@ internal sealed class StateChanges : JobStorePart
 
     public void DisarmExpiry(long slot, ref JobRecord job)
     {
-        if (!job.Has(JobFlags.Expires)) return;
+        if (!job.Has(JobFlags.Expires))
+            return;
         job.Clear(JobFlags.Expires);
         _timers.Remove(TimerKind.Expiry, job.Time, job.Sequence, slot);
     }
@@ -218,7 +239,8 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Adjusts the number of unfinished jobs of the job's schedule, if it has one.</summary>
     public void CountForSchedule(in JobRecord job, int delta)
     {
-        if (delta != 0 && job.Has(JobFlags.FromSchedule)) _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, delta);
+        if (delta != 0 && job.Has(JobFlags.FromSchedule))
+            _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, delta);
     }
 
     private static int IsUnfinished(JobState? state) => state is { } known && !known.IsFinished() ? 1 : 0;

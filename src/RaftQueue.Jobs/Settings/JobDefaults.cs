@@ -44,14 +44,18 @@ public sealed class JobDefaults
         defaults = new JobDefaults();
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
-        if (!reader.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadMapHeader(out int count))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadText(out string? name)) return false;
-            if (reader.TryReadNil()) continue;
+            if (!reader.TryReadText(out string? name))
+                return false;
+            if (reader.TryReadNil())
+                continue;
             if (ContentField.Named(name!) is { } field)
             {
-                if (!reader.TryReadContentValue(field, out ReadOnlySpan<byte> value)) return false;
+                if (!reader.TryReadContentValue(field, out ReadOnlySpan<byte> value))
+                    return false;
                 JobContent.Add(content, start, field).WriteRaw(value);
             }
             else if (!defaults.TryReadField(name!, ref reader))
@@ -70,15 +74,19 @@ public sealed class JobDefaults
     /// </summary>
     internal void ApplyTo(ref JobSpec job, PooledBuffer content)
     {
-        job.ProducerSettings = (job.MaxAttempts is null ? ProducerSettings.None : ProducerSettings.MaxAttempts)
+        job.ProducerSettings =
+            (job.MaxAttempts is null ? ProducerSettings.None : ProducerSettings.MaxAttempts)
             | (job.Retry is null ? ProducerSettings.None : ProducerSettings.Retry)
             | (job.TimeoutMs is null ? ProducerSettings.None : ProducerSettings.Timeout)
             | (job.KeepMs is null ? ProducerSettings.None : ProducerSettings.Keep)
             | (job.KeepDeadMs is null ? ProducerSettings.None : ProducerSettings.KeepDead);
         job.Content = JobContent.Merge(job.Content, Content, content);
-        if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes) job.ContentType = ContentType;
-        if (job.RunAtMs is null) job.DelayMs ??= DelayMs;
-        if (job.Group.IsEmpty) job.Group = Group;
+        if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes)
+            job.ContentType = ContentType;
+        if (job.RunAtMs is null)
+            job.DelayMs ??= DelayMs;
+        if (job.Group.IsEmpty)
+            job.Group = Group;
         job.Priority ??= Priority;
         job.MaxAttempts ??= MaxAttempts;
         job.Retry ??= Retry;
@@ -94,19 +102,43 @@ public sealed class JobDefaults
         long milliseconds;
         switch (name)
         {
-            case "contentType" when reader.TryReadStringOrNil(JobLimits.MaxContentTypeBytes, out bytes): ContentType = bytes.ToArray(); break;
-            case "group" when reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out bytes): Group = bytes.ToArray(); break;
-            case "limits" when Commands.LimitNames.TryRead(ref reader, out bytes): Limits = bytes.ToArray(); break;
-            case "priority" when reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out int? priority): Priority = priority; break;
-            case "maxAttempts" when reader.TryReadInt32OrNil(1, int.MaxValue, out int? attempts): MaxAttempts = attempts; break;
-            case "delayMs" when reader.TryReadDuration(out milliseconds): DelayMs = milliseconds; break;
-            case "expireAfterMs" when reader.TryReadDuration(out milliseconds): ExpireAfterMs = milliseconds; break;
-            case "keepMs" when reader.TryReadDuration(out milliseconds): KeepMs = milliseconds; break;
-            case "keepDeadMs" when reader.TryReadDuration(out milliseconds): KeepDeadMs = milliseconds; break;
-            case "leaseMs" when reader.TryReadDuration(out milliseconds) && milliseconds > 0: LeaseMs = milliseconds; break;
-            case "timeoutMs" when reader.TryReadDuration(out milliseconds) && milliseconds > 0: TimeoutMs = milliseconds; break;
-            case "retry": return TryReadRetry(ref reader);
-            default: return false;
+            case "contentType" when reader.TryReadStringOrNil(JobLimits.MaxContentTypeBytes, out bytes):
+                ContentType = bytes.ToArray();
+                break;
+            case "group" when reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out bytes):
+                Group = bytes.ToArray();
+                break;
+            case "limits" when Commands.LimitNames.TryRead(ref reader, out bytes):
+                Limits = bytes.ToArray();
+                break;
+            case "priority" when reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out int? priority):
+                Priority = priority;
+                break;
+            case "maxAttempts" when reader.TryReadInt32OrNil(1, int.MaxValue, out int? attempts):
+                MaxAttempts = attempts;
+                break;
+            case "delayMs" when reader.TryReadDuration(out milliseconds):
+                DelayMs = milliseconds;
+                break;
+            case "expireAfterMs" when reader.TryReadDuration(out milliseconds):
+                ExpireAfterMs = milliseconds;
+                break;
+            case "keepMs" when reader.TryReadDuration(out milliseconds):
+                KeepMs = milliseconds;
+                break;
+            case "keepDeadMs" when reader.TryReadDuration(out milliseconds):
+                KeepDeadMs = milliseconds;
+                break;
+            case "leaseMs" when reader.TryReadDuration(out milliseconds) && milliseconds > 0:
+                LeaseMs = milliseconds;
+                break;
+            case "timeoutMs" when reader.TryReadDuration(out milliseconds) && milliseconds > 0:
+                TimeoutMs = milliseconds;
+                break;
+            case "retry":
+                return TryReadRetry(ref reader);
+            default:
+                return false;
         }
 
         return true;
@@ -115,25 +147,37 @@ public sealed class JobDefaults
     private bool TryReadRetry(ref MessagePackReader reader)
     {
         RetryPolicy retry = RetryPolicy.Default;
-        if (!reader.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadMapHeader(out int count))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadText(out string? name)) return false;
-            if (reader.TryReadNil()) continue;
+            if (!reader.TryReadText(out string? name))
+                return false;
+            if (reader.TryReadNil())
+                continue;
             if (name == "backoff")
             {
-                if (!reader.TryReadText(out string? kind) || !TryBackoff(kind!, out BackoffKind backoff)) return false;
+                if (!reader.TryReadText(out string? kind) || !TryBackoff(kind!, out BackoffKind backoff))
+                    return false;
                 retry = retry with { Backoff = backoff };
                 continue;
             }
 
-            if (!reader.TryReadDuration(out long value)) return false;
+            if (!reader.TryReadDuration(out long value))
+                return false;
             switch (name)
             {
-                case "baseMs": retry = retry with { BaseMs = value }; break;
-                case "maxMs": retry = retry with { MaxMs = value }; break;
-                case "jitterPpm" when value <= RetryPolicy.MaxJitterPpm: retry = retry with { JitterPpm = (int)value }; break;
-                default: return false;
+                case "baseMs":
+                    retry = retry with { BaseMs = value };
+                    break;
+                case "maxMs":
+                    retry = retry with { MaxMs = value };
+                    break;
+                case "jitterPpm" when value <= RetryPolicy.MaxJitterPpm:
+                    retry = retry with { JitterPpm = (int)value };
+                    break;
+                default:
+                    return false;
             }
         }
 

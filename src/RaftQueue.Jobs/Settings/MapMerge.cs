@@ -23,14 +23,16 @@ internal static class MapMerge
     {
         var fields = new OrderedDictionary<string, byte[]>(StringComparer.Ordinal);
         var changes = new OrderedDictionary<string, byte[]>(StringComparer.Ordinal);
-        if (depth == MaxDepth || (!target.IsEmpty && !TryRead(target, fields)) || !TryRead(patch, changes)) return false;
+        if (depth == MaxDepth || (!target.IsEmpty && !TryRead(target, fields)) || !TryRead(patch, changes))
+            return false;
         foreach ((string name, byte[] change) in changes)
         {
             if (TypeOf(change) == MessagePackType.Map)
             {
                 byte[] before = fields.TryGetValue(name, out byte[]? value) && TypeOf(value) == MessagePackType.Map ? value : [];
                 using var merged = new PooledBuffer();
-                if (!TryMerge(before, change, new MessagePackWriter(merged), depth + 1)) return false;
+                if (!TryMerge(before, change, new MessagePackWriter(merged), depth + 1))
+                    return false;
                 fields[name] = merged.WrittenSpan.ToArray();
             }
             else if (TypeOf(change) == MessagePackType.Nil)
@@ -56,11 +58,14 @@ internal static class MapMerge
     private static bool TryRead(ReadOnlySpan<byte> map, OrderedDictionary<string, byte[]> fields)
     {
         var reader = new MessagePackReader(map);
-        if (!reader.TryReadMapHeader(out int count) || count > MaxFields) return false;
+        if (!reader.TryReadMapHeader(out int count) || count > MaxFields)
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadText(out string? name) || !reader.TryReadRaw(out ReadOnlySpan<byte> value)) return false;
-            if (!fields.TryAdd(name!, value.ToArray())) return false;
+            if (!reader.TryReadText(out string? name) || !reader.TryReadRaw(out ReadOnlySpan<byte> value))
+                return false;
+            if (!fields.TryAdd(name!, value.ToArray()))
+                return false;
         }
 
         return true;

@@ -13,8 +13,8 @@ public sealed class QueueSettings
     /// <summary>The maximum length of a JSON pointer, in bytes.</summary>
     public const int MaxPointerBytes = 1024;
 
-    private const int FixedOverheadBytes = 416;     // includes the defaults and four array headers
-    private const int PointerOverheadBytes = 40;  // array header, reference and padding
+    private const int FixedOverheadBytes = 416; // includes the defaults and four array headers
+    private const int PointerOverheadBytes = 40; // array header, reference and padding
 
     private bool _waitsWhenFull;
 
@@ -59,8 +59,15 @@ public sealed class QueueSettings
     {
         get
         {
-            int bytes = FixedOverheadBytes + Defaults.Content.Length + Defaults.ContentType.Length + Defaults.Group.Length + Defaults.Limits.Length + (DeadLetterQueue?.Length ?? 0);
-            foreach (byte[] pointer in UniqueBy) bytes += PointerOverheadBytes + pointer.Length;
+            int bytes =
+                FixedOverheadBytes
+                + Defaults.Content.Length
+                + Defaults.ContentType.Length
+                + Defaults.Group.Length
+                + Defaults.Limits.Length
+                + (DeadLetterQueue?.Length ?? 0);
+            foreach (byte[] pointer in UniqueBy)
+                bytes += PointerOverheadBytes + pointer.Length;
             return bytes;
         }
     }
@@ -70,11 +77,14 @@ public sealed class QueueSettings
     {
         settings = new QueueSettings();
         var reader = new MessagePackReader(map);
-        if (!reader.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadMapHeader(out int count))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadText(out string? name)) return false;
-            if (!reader.TryReadNil() && !settings.TryReadField(name!, ref reader)) return false;
+            if (!reader.TryReadText(out string? name))
+                return false;
+            if (!reader.TryReadNil() && !settings.TryReadField(name!, ref reader))
+                return false;
         }
 
         return true;
@@ -84,16 +94,35 @@ public sealed class QueueSettings
     {
         switch (name)
         {
-            case "defaults" when JobDefaults.TryRead(ref reader, out JobDefaults defaults): Defaults = defaults; break;
-            case "keepFinished" when reader.TryReadInt64(out long keep) && keep >= 0: KeepFinished = keep; break;
-            case "concurrency" when reader.TryReadInt64(out long jobs) && jobs > 0: Concurrency = jobs; break;
-            case "groupConcurrency" when reader.TryReadInt32(out int groupSlots) && groupSlots is > 0 and <= JobLimits.MaxGroupConcurrency: GroupConcurrency = groupSlots; break;
-            case "rate" when RateLimit.TryRead(ref reader, out RateLimit? rate): Rate = rate; break;
-            case "maxJobs" when reader.TryReadInt64(out long jobs) && jobs > 0: MaxJobs = jobs; break;
-            case "onFull" when reader.TryReadText(out string? what) && what is "reject" or "wait": _waitsWhenFull = what == "wait"; break;
-            case "deadLetterQueue" when reader.TryReadQueueName(out ReadOnlySpan<byte> queue): DeadLetterQueue = queue.ToArray(); break;
-            case "uniqueBy": return TryReadPointers(ref reader);
-            default: return false;
+            case "defaults" when JobDefaults.TryRead(ref reader, out JobDefaults defaults):
+                Defaults = defaults;
+                break;
+            case "keepFinished" when reader.TryReadInt64(out long keep) && keep >= 0:
+                KeepFinished = keep;
+                break;
+            case "concurrency" when reader.TryReadInt64(out long jobs) && jobs > 0:
+                Concurrency = jobs;
+                break;
+            case "groupConcurrency"
+                when reader.TryReadInt32(out int groupSlots) && groupSlots is > 0 and <= JobLimits.MaxGroupConcurrency:
+                GroupConcurrency = groupSlots;
+                break;
+            case "rate" when RateLimit.TryRead(ref reader, out RateLimit? rate):
+                Rate = rate;
+                break;
+            case "maxJobs" when reader.TryReadInt64(out long jobs) && jobs > 0:
+                MaxJobs = jobs;
+                break;
+            case "onFull" when reader.TryReadText(out string? what) && what is "reject" or "wait":
+                _waitsWhenFull = what == "wait";
+                break;
+            case "deadLetterQueue" when reader.TryReadQueueName(out ReadOnlySpan<byte> queue):
+                DeadLetterQueue = queue.ToArray();
+                break;
+            case "uniqueBy":
+                return TryReadPointers(ref reader);
+            default:
+                return false;
         }
 
         return true;
@@ -101,12 +130,15 @@ public sealed class QueueSettings
 
     private bool TryReadPointers(ref MessagePackReader reader)
     {
-        if (!reader.TryReadArrayHeader(out int count) || count > JobLimits.MaxUniquePointers) return false;
+        if (!reader.TryReadArrayHeader(out int count) || count > JobLimits.MaxUniquePointers)
+            return false;
         var pointers = new List<byte[]>(count);
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadString(out ReadOnlySpan<byte> pointer)) return false;
-            if (pointer.Length > MaxPointerBytes || (!pointer.IsEmpty && pointer[0] != '/')) return false;
+            if (!reader.TryReadString(out ReadOnlySpan<byte> pointer))
+                return false;
+            if (pointer.Length > MaxPointerBytes || (!pointer.IsEmpty && pointer[0] != '/'))
+                return false;
             pointers.Add(pointer.ToArray());
         }
 

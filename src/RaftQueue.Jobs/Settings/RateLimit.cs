@@ -26,25 +26,37 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
     public static bool TryRead(ref MessagePackReader reader, out RateLimit? rate)
     {
         rate = null;
-        if (!reader.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadMapHeader(out int count))
+            return false;
         long permits = 0;
         long perMs = 0;
         long burst = 0;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadText(out string? name)) return false;
-            if (reader.TryReadNil()) continue;
-            if (!reader.TryReadDuration(out long value) || value == 0) return false;
+            if (!reader.TryReadText(out string? name))
+                return false;
+            if (reader.TryReadNil())
+                continue;
+            if (!reader.TryReadDuration(out long value) || value == 0)
+                return false;
             switch (name)
             {
-                case "permits": permits = value; break;
-                case "perMs": perMs = value; break;
-                case "burst": burst = value; break;
-                default: return false;
+                case "permits":
+                    permits = value;
+                    break;
+                case "perMs":
+                    perMs = value;
+                    break;
+                case "burst":
+                    burst = value;
+                    break;
+                default:
+                    return false;
             }
         }
 
-        if (burst == 0) burst = Math.Max(1, permits / 10);
+        if (burst == 0)
+            burst = Math.Max(1, permits / 10);
         rate = new RateLimit(permits, perMs, burst);
         return permits is > 0 and <= MaxPermits && burst <= MaxPermits && perMs > 0;
     }

@@ -66,41 +66,42 @@ public sealed record ReplicatedSettings
     /// Returns all settings in the order in which the log and the pages store them. New settings must be appended.
     /// </summary>
     internal long[] ToArray() =>
-    [
-        IdempotencyWindowMs,
-        MaxIdempotencyKeys,
-        MaxQueues,
-        DefaultKeepMs,
-        DefaultKeepDeadMs,
-        DefaultKeepFinished,
-        DefaultMaxAttempts,
-        DefaultLeaseMs,
-        StateHighWaterPages,
-        MaxOperations,
-        OperationJobsPerEntry,
-        HorizonMs,
-        PagesPerDistrict,
-        LargeStatePages,
-        Shards,
-    ];
+        [
+            IdempotencyWindowMs,
+            MaxIdempotencyKeys,
+            MaxQueues,
+            DefaultKeepMs,
+            DefaultKeepDeadMs,
+            DefaultKeepFinished,
+            DefaultMaxAttempts,
+            DefaultLeaseMs,
+            StateHighWaterPages,
+            MaxOperations,
+            OperationJobsPerEntry,
+            HorizonMs,
+            PagesPerDistrict,
+            LargeStatePages,
+            Shards,
+        ];
 
     /// <summary>The inverse of <see cref="ToArray"/>.</summary>
-    internal static ReplicatedSettings FromArray(ReadOnlySpan<long> values) => new()
-    {
-        IdempotencyWindowMs = values[0],
-        MaxIdempotencyKeys = values[1],
-        MaxQueues = values[2],
-        DefaultKeepMs = values[3],
-        DefaultKeepDeadMs = values[4],
-        DefaultKeepFinished = values[5],
-        DefaultMaxAttempts = (int)values[6],
-        DefaultLeaseMs = values[7],
-        StateHighWaterPages = values[8],
-        MaxOperations = values[9],
-        OperationJobsPerEntry = (int)values[10],
-        HorizonMs = values[11],
-        PagesPerDistrict = values[12],
-        LargeStatePages = values[13],
-        Shards = (int)values[14],
-    };
+    internal static ReplicatedSettings FromArray(ReadOnlySpan<long> values) =>
+        new()
+        {
+            IdempotencyWindowMs = values[0],
+            MaxIdempotencyKeys = values[1],
+            MaxQueues = values[2],
+            DefaultKeepMs = values[3],
+            DefaultKeepDeadMs = values[4],
+            DefaultKeepFinished = values[5],
+            DefaultMaxAttempts = (int)values[6],
+            DefaultLeaseMs = values[7],
+            StateHighWaterPages = values[8],
+            MaxOperations = values[9],
+            OperationJobsPerEntry = (int)values[10],
+            HorizonMs = values[11],
+            PagesPerDistrict = values[12],
+            LargeStatePages = values[13],
+            Shards = (int)values[14],
+        };
 }

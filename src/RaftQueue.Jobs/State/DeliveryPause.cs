@@ -24,8 +24,10 @@ internal struct DeliveryPause
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body, long nowMs)
     {
-        if (!PauseDeliveryCommand.TryRead(body, out PauseDeliveryCommand command)) return ResultCode.InvalidCommand;
-        if (nowMs < UntilMs && command.Holder != Holder) return ResultCode.DeliveryPaused;
+        if (!PauseDeliveryCommand.TryRead(body, out PauseDeliveryCommand command))
+            return ResultCode.InvalidCommand;
+        if (nowMs < UntilMs && command.Holder != Holder)
+            return ResultCode.DeliveryPaused;
         Holder = command.Holder;
         UntilMs = nowMs + command.DurationMs;
         return ResultCode.Ok;
@@ -34,7 +36,8 @@ internal struct DeliveryPause
     /// <summary>Records an exchange in the entry at <paramref name="index"/>. Returns false if delivery is paused.</summary>
     public bool TryExchange(long index, long nowMs)
     {
-        if (nowMs < UntilMs) return false;
+        if (nowMs < UntilMs)
+            return false;
         LastExchangeIndex = index;
         return true;
     }

@@ -29,9 +29,11 @@ internal sealed class DerivedKey : IDisposable
         Append((byte)'[');
         for (int i = 0; i < pointers.Count; i++)
         {
-            if (i > 0) Append((byte)',');
+            if (i > 0)
+                Append((byte)',');
             int start = _key.Length;
-            if (document is not null && TryAppendValue(pointers[i], document.RootElement)) continue;
+            if (document is not null && TryAppendValue(pointers[i], document.RootElement))
+                continue;
             _key.Truncate(start);
             _key.Write("null"u8);
         }
@@ -83,7 +85,8 @@ internal sealed class DerivedKey : IDisposable
     {
         try
         {
-            if (!TryResolvePointer(Encoding.UTF8.GetString(pointer), ref value)) return false;
+            if (!TryResolvePointer(Encoding.UTF8.GetString(pointer), ref value))
+                return false;
             var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(value), ReaderOptions);
             return reader.Read() && AppendValue(ref reader);
         }
@@ -107,7 +110,8 @@ internal sealed class DerivedKey : IDisposable
                 JsonValueKind.Array => TryEnterArray(name, ref value),
                 _ => false,
             };
-            if (!isFound) return false;
+            if (!isFound)
+                return false;
         }
 
         return true;
@@ -115,8 +119,10 @@ internal sealed class DerivedKey : IDisposable
 
     private static bool TryEnterArray(string part, ref JsonElement value)
     {
-        bool isIndex = int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && (part == "0" || part[0] != '0');
-        if (!isIndex || index >= value.GetArrayLength()) return false;
+        bool isIndex =
+            int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && (part == "0" || part[0] != '0');
+        if (!isIndex || index >= value.GetArrayLength())
+            return false;
         value = value[index];
         return true;
     }
@@ -129,7 +135,8 @@ internal sealed class DerivedKey : IDisposable
         do
         {
             bool closes = reader.TokenType is JsonTokenType.EndObject or JsonTokenType.EndArray;
-            if (comma && !closes) Append((byte)',');
+            if (comma && !closes)
+                Append((byte)',');
             comma = true;
             switch (reader.TokenType)
             {
@@ -154,8 +161,7 @@ internal sealed class DerivedKey : IDisposable
                     _key.Write(reader.ValueSpan);
                     break;
             }
-        }
-        while (depth > 0 && reader.Read());
+        } while (depth > 0 && reader.Read());
         return depth == 0;
     }
 
@@ -167,7 +173,8 @@ internal sealed class DerivedKey : IDisposable
         Append((byte)'"');
         foreach (byte value in text)
         {
-            if (value is (byte)'"' or (byte)'\\') Append((byte)'\\');
+            if (value is (byte)'"' or (byte)'\\')
+                Append((byte)'\\');
             if (value < 0x20)
             {
                 _key.Write("\\u00"u8);

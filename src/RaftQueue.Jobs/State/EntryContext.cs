@@ -46,7 +46,8 @@ internal sealed class EntryContext : IDisposable
     /// <summary>Wakes the requests that are waiting for jobs of the queue.</summary>
     public void Wake(QueueState queue)
     {
-        if (queue.WokenIn == (Output, Output.Generation)) return;
+        if (queue.WokenIn == (Output, Output.Generation))
+            return;
         queue.WokenIn = (Output, Output.Generation);
         Output.QueueWakes.Add(queue.Name);
     }

@@ -27,7 +27,10 @@ internal sealed class IdempotencyKeys
 
     public IdempotencyKeys(RecordSlab slab, HashIndex index, BlobStore blobs, OrderedTree expiries, Timers timers)
     {
-        Invariant.That(Unsafe.SizeOf<IdempotencyRecord>() == IdempotencyRecord.RecordSize, "IdempotencyRecord has its declared size");
+        Invariant.That(
+            Unsafe.SizeOf<IdempotencyRecord>() == IdempotencyRecord.RecordSize,
+            "IdempotencyRecord has its declared size"
+        );
         _slab = slab;
         _index = index;
         _blobs = blobs;
@@ -54,8 +57,10 @@ internal sealed class IdempotencyKeys
         {
             record = _slab.Read<IdempotencyRecord>(candidate);
             slot = candidate;
-            if (record.Key != key) continue;
-            if (record.ExpiresAt != 0) record.ExpiresAt += ClockOffsetMs;
+            if (record.Key != key)
+                continue;
+            if (record.ExpiresAt != 0)
+                record.ExpiresAt += ClockOffsetMs;
             return true;
         }
 
@@ -84,7 +89,8 @@ internal sealed class IdempotencyKeys
 
     public void ReleaseReserved()
     {
-        if (_reserved != 0) _slab.Free(_reserved);
+        if (_reserved != 0)
+            _slab.Free(_reserved);
         _reserved = 0;
     }
 
@@ -92,7 +98,14 @@ internal sealed class IdempotencyKeys
     /// <param name="index">The log index at which the command was applied.</param>
     /// <param name="expiresAt">The expiry time in Unix milliseconds, or 0 for the key of a lease request.</param>
     /// <param name="leases">The number of leases that the request was granted.</param>
-    public void Add(in CommandEnvelope envelope, CommandType type, LogIndex index, ReadOnlySpan<byte> result, long expiresAt, int leases)
+    public void Add(
+        in CommandEnvelope envelope,
+        CommandType type,
+        LogIndex index,
+        ReadOnlySpan<byte> result,
+        long expiresAt,
+        int leases
+    )
     {
         long slot = _reserved != 0 ? _reserved : _slab.Allocate();
         _reserved = 0;
@@ -108,7 +121,8 @@ internal sealed class IdempotencyKeys
         };
         _slab.Write(slot, record);
         _index.Add((ulong)record.Key, slot);
-        if (expiresAt != 0) UpdateExpiries(slot, record, isNew: true);
+        if (expiresAt != 0)
+            UpdateExpiries(slot, record, isNew: true);
     }
 
     /// <summary>Records the end of one of the key's leases, and removes the key after the last one.</summary>
@@ -117,17 +131,21 @@ internal sealed class IdempotencyKeys
         IdempotencyRecord record = _slab.Read<IdempotencyRecord>(slot);
         Invariant.That(record.Leases > 0, "a lease ends only once");
         record.Leases--;
-        if (record.Leases == 0) Free(slot, record);
-        else _slab.Write(slot, record);
+        if (record.Leases == 0)
+            Free(slot, record);
+        else
+            _slab.Write(slot, record);
     }
 
     /// <summary>Postpones the expiry of all keys, in constant time.</summary>
     public void SkipTime(long durationMs)
     {
         bool hasTimer = _expiries.TryFirst(out TreeEntry first);
-        if (hasTimer) RemoveTimer(first);
+        if (hasTimer)
+            RemoveTimer(first);
         ClockOffsetMs += durationMs;
-        if (hasTimer) InsertTimer(first);
+        if (hasTimer)
+            InsertTimer(first);
     }
 
     /// <summary>Evicts the key with the earliest expiry time.</summary>
@@ -156,11 +174,17 @@ internal sealed class IdempotencyKeys
     {
         _expiries.TryFirst(out TreeEntry before);
         var entry = new TreeEntry(record.ExpiresAt, (long)(record.Key >> SortKeyShift), slot);
-        Invariant.That(isNew ? _expiries.Insert(entry) : _expiries.Remove(entry), "an expiring key is in the expiry tree exactly once");
+        Invariant.That(
+            isNew ? _expiries.Insert(entry) : _expiries.Remove(entry),
+            "an expiring key is in the expiry tree exactly once"
+        );
         _expiries.TryFirst(out TreeEntry now);
-        if (now == before) return;
-        if (before != default) RemoveTimer(before);
-        if (now != default) InsertTimer(now);
+        if (now == before)
+            return;
+        if (before != default)
+            RemoveTimer(before);
+        if (now != default)
+            InsertTimer(now);
     }
 
     private void InsertTimer(in TreeEntry end) =>

@@ -19,7 +19,16 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     {
         Invariant.That(type.IsShardMessage(), "CommandTypes.IsShardMessage lists every message type, so that backups pause it");
         long slot = _slab.Allocate();
-        _slab.Write(slot, new Record { Number = number, Content = blobs.Write(content), To = to.Value, Type = type });
+        _slab.Write(
+            slot,
+            new Record
+            {
+                Number = number,
+                Content = blobs.Write(content),
+                To = to.Value,
+                Type = type,
+            }
+        );
         timers.Insert(TimerKind.Message, Timers.Never, number, slot);
     }
 
@@ -37,10 +46,12 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     public bool TryTake(long slot, ulong number, out CommandType type, out byte[] content)
     {
         (type, content) = (default, []);
-        if (!_slab.TryPin(slot, PageIntent.Read, out RecordHandle handle)) return false;
+        if (!_slab.TryPin(slot, PageIntent.Read, out RecordHandle handle))
+            return false;
         handle.Dispose();
         var record = _slab.Read<Record>(slot);
-        if (record.Number != number) return false;
+        if (record.Number != number)
+            return false;
         (_, _, type, content) = Read(slot);
         timers.Remove(TimerKind.Message, Timers.Never, number, slot);
         blobs.Free(record.Content);

@@ -38,11 +38,16 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
     {
         (index, result) = (default, []);
-        if (!TryParse(envelope, out TreeEntry key) || !_byKey.TryNext(key, out TreeEntry found)
-            || found with { Value = 0 } != key) return false;
+        if (
+            !TryParse(envelope, out TreeEntry key)
+            || !_byKey.TryNext(key, out TreeEntry found)
+            || found with { Value = 0 } != key
+        )
+            return false;
         var record = _slab.Read<Record>(found.Value);
         index = new LogIndex(record.Index);
-        if (record.Result.IsNone) return true;
+        if (record.Result.IsNone)
+            return true;
         result = new byte[blobs.Length(record.Result)];
         blobs.Read(record.Result, result);
         return true;
@@ -53,20 +58,32 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     /// </summary>
     public void Add(in CommandEnvelope envelope, LogIndex index, ReadOnlySpan<byte> result)
     {
-        if (!TryParse(envelope, out TreeEntry key)) return;
+        if (!TryParse(envelope, out TreeEntry key))
+            return;
         long slot = _slab.Allocate();
         BlobRef blob = result.IsEmpty ? BlobRef.None : blobs.Write(result);
-        _slab.Write(slot, new Record { Time = key.Time, Sequence = key.Sequence, Index = index.Value, Result = blob });
+        _slab.Write(
+            slot,
+            new Record
+            {
+                Time = key.Time,
+                Sequence = key.Sequence,
+                Index = index.Value,
+                Result = blob,
+            }
+        );
         Invariant.That(_byKey.Insert(key with { Value = slot }), "a message has one receipt");
         var start = new TreeEntry(key.Time >> 32, 0, 0);
         _byAge.Insert(start with { Sequence = _header.AddToInt64(CounterField, 1), Value = slot });
-        if (_byAge.CountBetween(start, start with { Time = start.Time + 1 }, int.MaxValue) <= JobLimits.ReceiptsPerShard) return;
+        if (_byAge.CountBetween(start, start with { Time = start.Time + 1 }, int.MaxValue) <= JobLimits.ReceiptsPerShard)
+            return;
 
         _byAge.TryNext(start, out TreeEntry oldest);
         var evicted = _slab.Read<Record>(oldest.Value);
         _byAge.Remove(oldest);
         _byKey.Remove(new TreeEntry(evicted.Time, evicted.Sequence, oldest.Value));
-        if (!evicted.Result.IsNone) blobs.Free(evicted.Result);
+        if (!evicted.Result.IsNone)
+            blobs.Free(evicted.Result);
         _slab.Free(oldest.Value);
     }
 
@@ -74,10 +91,12 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
     {
         key = default;
-        if (!envelope.HasKey || !envelope.ScopedKey.SequenceEqual(envelope.BodyHash)) return false;
+        if (!envelope.HasKey || !envelope.ScopedKey.SequenceEqual(envelope.BodyHash))
+            return false;
         ulong number = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey);
         ulong shiftedSender = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey[sizeof(ulong)..]);
-        if (number > TreeEntry.MaxSequence || shiftedSender > TreeEntry.MaxTime) return false;
+        if (number > TreeEntry.MaxSequence || shiftedSender > TreeEntry.MaxTime)
+            return false;
         key = new TreeEntry((long)shiftedSender, (long)number, 0);
         return true;
     }

@@ -25,8 +25,10 @@ internal sealed class RecentEvents(LogIndex since)
         int number = _end > _first && At(_end - 1).Position is var last && last.Index == index ? last.Number + 1 : 0;
         if (_end - _first == _ring.Length)
         {
-            if (_ring.Length < Capacity) Grow();
-            else KnownSince = At(_first++).Position;
+            if (_ring.Length < Capacity)
+                Grow();
+            else
+                KnownSince = At(_first++).Position;
         }
 
         At(_end++) = new JobEvent(new EventPosition(index, number), job, queue, from, to, atMs);
@@ -36,15 +38,18 @@ internal sealed class RecentEvents(LogIndex since)
     public int CopyTo(Span<JobEvent> into, EventPosition after)
     {
         long low = _first;
-        for (long high = _end; low < high;)
+        for (long high = _end; low < high; )
         {
             long middle = low + ((high - low) / 2);
-            if (At(middle).Position <= after) low = middle + 1;
-            else high = middle;
+            if (At(middle).Position <= after)
+                low = middle + 1;
+            else
+                high = middle;
         }
 
         int count = (int)Math.Min(into.Length, _end - low);
-        for (int i = 0; i < count; i++) into[i] = At(low + i);
+        for (int i = 0; i < count; i++)
+            into[i] = At(low + i);
         return count;
     }
 
@@ -53,7 +58,8 @@ internal sealed class RecentEvents(LogIndex since)
     private void Grow()
     {
         var larger = new JobEvent[_ring.Length * 2];
-        for (long i = _first; i < _end; i++) larger[i % larger.Length] = At(i);
+        for (long i = _first; i < _end; i++)
+            larger[i % larger.Length] = At(i);
         _ring = larger;
     }
 }

@@ -23,8 +23,10 @@ internal sealed class RecentJobs
     public void Advance(long nowMs)
     {
         long step = nowMs / JobCounts.StepMs;
-        if (step == _step) return;
-        if (_first == 0) _first = step;
+        if (step == _step)
+            return;
+        if (_first == 0)
+            _first = step;
         _step = step;
         _ring[step % Capacity] = (step, default);
     }
@@ -32,11 +34,13 @@ internal sealed class RecentJobs
     /// <summary>Writes the known intervals, up to and including <paramref name="last"/>, as <see cref="JobCounts"/>.</summary>
     public void Write(long last, PooledBuffer into)
     {
-        if (_first == 0) return;
+        if (_first == 0)
+            return;
         for (long step = Math.Max(_first, last - Capacity + 1); step <= last; step++)
         {
             (long known, JobCounts counts) = _ring[step % Capacity];
-            if (known != step) counts = default; // no entries in this interval
+            if (known != step)
+                counts = default; // no entries in this interval
             into.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<JobCounts>(in counts)));
         }
     }

@@ -26,7 +26,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     public bool IsApplied(Incarnation origin, ulong number)
     {
         int row = Find(origin);
-        if (row < 0) return false;
+        if (row < 0)
+            return false;
         ulong highest;
         uint bits;
         using (PageHandle handle = pages.Pin(table, PageIntent.Read))
@@ -35,8 +36,10 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
             bits = handle.Read.GetUInt32(row + BitsField + PageOf(number));
         }
 
-        if (number > highest) return false;
-        if (highest - number >= Window) return true;
+        if (number > highest)
+            return false;
+        if (highest - number >= Window)
+            return true;
         using PageHandle page = pages.Pin(new PageNumber(bits), PageIntent.Read);
         return (page.Read[ByteOf(number)] & MaskOf(number)) != 0;
     }
@@ -47,7 +50,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     public bool Covers(Incarnation origin, ulong number)
     {
         int row = Find(origin);
-        if (row < 0) return true;
+        if (row < 0)
+            return true;
         using PageHandle handle = pages.Pin(table, PageIntent.Read);
         return number + Window > handle.Read.GetUInt64(row + HighestField);
     }
@@ -55,7 +59,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     public void Mark(Incarnation origin, ulong number, LogIndex index)
     {
         int row = Find(origin);
-        if (row < 0) row = Add(origin, number);
+        if (row < 0)
+            row = Add(origin, number);
         ulong highest;
         using (PageHandle handle = pages.Pin(table, PageIntent.Write))
         {
@@ -65,7 +70,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
             bytes.SetInt64(row + LastIndexField, index.Value);
         }
 
-        if (number > highest) Slide(row, highest, number);
+        if (number > highest)
+            Slide(row, highest, number);
         using PageHandle page = pages.Pin(BitsPage(row, number), PageIntent.Write);
         page.Write[ByteOf(number)] |= MaskOf(number);
     }
@@ -105,7 +111,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
         ReadOnlySpan<byte> bytes = handle.Read;
         for (int row = 0; row < MaxOrigins * RowBytes; row += RowBytes)
         {
-            if (bytes.GetUInt64(row) == origin.Value) return row;
+            if (bytes.GetUInt64(row) == origin.Value)
+                return row;
         }
 
         return -1;
@@ -124,7 +131,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
             row = 0;
             for (int other = RowBytes; other < MaxOrigins * RowBytes; other += RowBytes)
             {
-                if (bytes.GetInt64(other + LastIndexField) < bytes.GetInt64(row + LastIndexField)) row = other;
+                if (bytes.GetInt64(other + LastIndexField) < bytes.GetInt64(row + LastIndexField))
+                    row = other;
             }
 
             fresh = bytes.GetUInt64(row) == 0;

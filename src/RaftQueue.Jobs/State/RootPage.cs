@@ -64,7 +64,12 @@ internal struct RootPage
     public static RootPage Create(PageStore pages, ShardId shard)
     {
         Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");
-        var root = new RootPage { _magic = Magic, Shard = shard.Value, RequestsPage = pages.Allocate().Value };
+        var root = new RootPage
+        {
+            _magic = Magic,
+            Shard = shard.Value,
+            RequestsPage = pages.Allocate().Value,
+        };
         root.Save(pages);
         return root;
     }
@@ -80,7 +85,10 @@ internal struct RootPage
     public static bool IsStateAt(ReadOnlySpan<byte> page, ShardId shard, LogIndex index, ulong stateHash)
     {
         var root = MemoryMarshal.Read<RootPage>(page);
-        return root._magic == Magic && root.Shard == shard.Value && root.AppliedIndex == index.Value && root.StateHash == stateHash;
+        return root._magic == Magic
+            && root.Shard == shard.Value
+            && root.AppliedIndex == index.Value
+            && root.StateHash == stateHash;
     }
 
     public readonly void Save(PageStore pages)

@@ -11,7 +11,9 @@ namespace RaftQueue.Jobs.State;
 internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Unsafe.SizeOf<ScheduleRecord>());
-    private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name)));
+    private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(
+        Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
+    );
     private readonly SortedSet<long> _needingTimes = [];
 
     public int Count => _sorted.Count;
@@ -30,14 +32,19 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     }
 
     /// <summary>Returns the slot of the schedule with this name, or 0 if there is none.</summary>
-    public long Find(ReadOnlySpan<byte> name) => _sorted.TryGetValue((name.ToArray(), 0), out (byte[], long Slot) found) ? found.Slot : 0;
+    public long Find(ReadOnlySpan<byte> name) =>
+        _sorted.TryGetValue((name.ToArray(), 0), out (byte[], long Slot) found) ? found.Slot : 0;
 
     /// <summary>Returns the slots of the schedules whose names sort after this one, in ordinal order.</summary>
     public IEnumerable<long> After(ReadOnlySpan<byte> name)
     {
         byte[] after = name.ToArray();
-        if (_sorted.Count == 0 || after.AsSpan().SequenceCompareTo(_sorted.Max.Name) >= 0) return [];
-        return _sorted.GetViewBetween((after, 0), _sorted.Max).SkipWhile(schedule => schedule.Name.AsSpan().SequenceEqual(after)).Select(schedule => schedule.Slot);
+        if (_sorted.Count == 0 || after.AsSpan().SequenceCompareTo(_sorted.Max.Name) >= 0)
+            return [];
+        return _sorted
+            .GetViewBetween((after, 0), _sorted.Max)
+            .SkipWhile(schedule => schedule.Name.AsSpan().SequenceEqual(after))
+            .Select(schedule => schedule.Slot);
     }
 
     /// <summary>Creates an empty record under an unused name.</summary>
@@ -67,9 +74,11 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     /// <summary>Adjusts the named schedule's count of unfinished jobs, unless the job is older than the schedule.</summary>
     public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int delta)
     {
-        if (Find(name) is not (not 0 and var slot)) return;
+        if (Find(name) is not (not 0 and var slot))
+            return;
         ScheduleRecord schedule = Load(slot);
-        if (job < schedule.FirstNumber) return;
+        if (job < schedule.FirstNumber)
+            return;
         schedule.Unfinished += delta;
         _slab.Write(slot, schedule);
     }
@@ -79,7 +88,8 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     {
         SetTimer(slot, ref schedule, 0);
         schedule.Number = number;
-        if (schedule.FirstNumber == 0) schedule.FirstNumber = number;
+        if (schedule.FirstNumber == 0)
+            schedule.FirstNumber = number;
         schedule.KnownThroughMs = now;
         schedule.Count = 0;
         schedule.Times = default;
@@ -94,7 +104,8 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     public void SetSpec(ref ScheduleRecord schedule, ReadOnlySpan<byte> encoded)
     {
-        if (!schedule.Spec.IsNone) blobs.Free(schedule.Spec);
+        if (!schedule.Spec.IsNone)
+            blobs.Free(schedule.Spec);
         schedule.Spec = blobs.Write(encoded);
     }
 
@@ -110,15 +121,20 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     private void SetTimer(long slot, ref ScheduleRecord schedule, long time)
     {
-        if (time == schedule.TimerMs) return;
-        if (schedule.TimerMs != 0) timers.Remove(TimerKind.Schedule, schedule.TimerMs, schedule.Number, slot);
+        if (time == schedule.TimerMs)
+            return;
+        if (schedule.TimerMs != 0)
+            timers.Remove(TimerKind.Schedule, schedule.TimerMs, schedule.Number, slot);
         schedule.TimerMs = time;
-        if (time != 0) timers.Insert(TimerKind.Schedule, time, schedule.Number, slot);
+        if (time != 0)
+            timers.Insert(TimerKind.Schedule, time, schedule.Number, slot);
     }
 
     private void UpdateNeedingTimes(long slot, in ScheduleRecord schedule)
     {
-        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2) _needingTimes.Add(slot);
-        else _needingTimes.Remove(slot);
+        if (schedule.Count <= JobLimits.KnownScheduleTimes / 2)
+            _needingTimes.Add(slot);
+        else
+            _needingTimes.Remove(slot);
     }
 }

@@ -10,13 +10,15 @@ internal sealed class ScratchBuffer
     /// <summary>Returns exactly <paramref name="length"/> uninitialized bytes, valid until the next call.</summary>
     public Span<byte> Take(int length)
     {
-        if (length > _bytes.Length) _bytes = GC.AllocateUninitializedArray<byte>(Math.Max(length, 2 * _bytes.Length));
+        if (length > _bytes.Length)
+            _bytes = GC.AllocateUninitializedArray<byte>(Math.Max(length, 2 * _bytes.Length));
         return _bytes.AsSpan(0, length);
     }
 
     /// <summary>Shrinks the array if it has grown large.</summary>
     public void Trim()
     {
-        if (_bytes.Length > RetainedBytes) _bytes = new byte[InitialBytes];
+        if (_bytes.Length > RetainedBytes)
+            _bytes = new byte[InitialBytes];
     }
 }

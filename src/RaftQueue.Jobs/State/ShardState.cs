@@ -19,15 +19,25 @@ internal sealed class ShardState
         _root = root;
         var blobs = new BlobStore(pages, PageNumber.Root, RootPage.BlobsHeader);
         Timers = new Timers(new OrderedTree(pages, PageNumber.Root, RootPage.TimersHeader));
-        Jobs = new JobTable(pages, PageNumber.Root, RootPage.JobsHeader, new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader));
+        Jobs = new JobTable(
+            pages,
+            PageNumber.Root,
+            RootPage.JobsHeader,
+            new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader)
+        );
         Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
         Idempotency = new IdempotencyKeys(
             new RecordSlab(pages, PageNumber.Root, RootPage.IdempotencyHeader, IdempotencyRecord.RecordSize),
             new HashIndex(pages, PageNumber.Root, RootPage.IdempotencyIndexHeader),
             blobs,
             new OrderedTree(pages, PageNumber.Root, RootPage.IdempotencyEndsHeader),
-            Timers);
-        Queues = new QueueTable(pages, new RecordSlab(pages, PageNumber.Root, RootPage.QueuesHeader, QueueTable.DirectoryRecordSize), blobs);
+            Timers
+        );
+        Queues = new QueueTable(
+            pages,
+            new RecordSlab(pages, PageNumber.Root, RootPage.QueuesHeader, QueueTable.DirectoryRecordSize),
+            blobs
+        );
         Requests = new RequestWindows(pages, new PageNumber(root.RequestsPage));
         Operations = new Operations(this, RootPage.OperationsHeader);
         Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
@@ -102,7 +112,8 @@ internal sealed class ShardState
     /// Queues a command for another shard (see <see cref="Outbox"/>). <paramref name="content"/> is the part of the command that
     /// follows its envelope.
     /// </summary>
-    public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content) => Messages.Add(++Root.LastSequence, to, type, content);
+    public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content) =>
+        Messages.Add(++Root.LastSequence, to, type, content);
 
     /// <summary>
     /// Looks up a job by an untrusted id. Records that remain only for their unique key, and jobs of deleted queues, are not
@@ -111,7 +122,10 @@ internal sealed class ShardState
     public bool TryFind(in JobId id, out JobRecord job)
     {
         job = default;
-        return id.Shard == Shard && Jobs.TryLoad(id.Slot, id.Sequence, out job) && !job.Has(JobFlags.Ghost) && !Queues.At(job.Queue).IsDeleted;
+        return id.Shard == Shard
+            && Jobs.TryLoad(id.Slot, id.Sequence, out job)
+            && !job.Has(JobFlags.Ghost)
+            && !Queues.At(job.Queue).IsDeleted;
     }
 
     /// <summary>Returns the 48-bit hash that identifies a group or named limit.</summary>

@@ -15,7 +15,8 @@ internal sealed class StateHashes
 
     public void Add(LogIndex index, ulong hash)
     {
-        if (_first == 0) _first = index.Value;
+        if (_first == 0)
+            _first = index.Value;
         int position = (int)(index.Value % Capacity);
         (_ring[position / BlockLength] ??= new ulong[BlockLength])[position % BlockLength] = hash;
     }

@@ -30,9 +30,11 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     {
         foreach (long slot in index.Find(HashOf(queue, key)))
         {
-            if (slot >= FormerHolderBit) continue;
+            if (slot >= FormerHolderBit)
+                continue;
             JobRecord job = jobs.Load(slot);
-            if (job.Queue == queue && jobs.Rare(job).UniqueKey.SequenceEqual(key)) return slot;
+            if (job.Queue == queue && jobs.Rare(job).UniqueKey.SequenceEqual(key))
+                return slot;
         }
 
         return 0;
@@ -46,7 +48,8 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     {
         foreach (long value in index.Find(HashOf(queue, key)))
         {
-            if (value >= OverflowCountBit) return false;
+            if (value >= OverflowCountBit)
+                return false;
             slots.Add(value & ~FormerHolderBit);
         }
 
@@ -58,29 +61,37 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     public void Release(uint queue, ReadOnlySpan<byte> key, long slot) =>
         Invariant.That(index.Remove(HashOf(queue, key), slot), "the holder of a unique key is in the index");
 
-    /// <summary>Records that the job has the key but does not hold it, until <see cref="RemoveFormerHolder"/> is called.</summary>
+    /// <summary>
+    /// Records that the job has the key but does not hold it, until <see cref="RemoveFormerHolder"/> is called.
+    /// </summary>
     public void AddFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
     {
         ulong hash = HashOf(queue, key);
         int former = 0;
-        foreach (long value in index.Find(hash)) former += value is >= FormerHolderBit and < OverflowCountBit ? 1 : 0;
-        if (former < MaxFormerHolders) index.Add(hash, slot | FormerHolderBit);
-        else AdjustOverflowCount(hash, 1);
+        foreach (long value in index.Find(hash))
+            former += value is >= FormerHolderBit and < OverflowCountBit ? 1 : 0;
+        if (former < MaxFormerHolders)
+            index.Add(hash, slot | FormerHolderBit);
+        else
+            AdjustOverflowCount(hash, 1);
     }
 
     public void RemoveFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
     {
         ulong hash = HashOf(queue, key);
-        if (!index.Remove(hash, slot | FormerHolderBit)) AdjustOverflowCount(hash, -1);
+        if (!index.Remove(hash, slot | FormerHolderBit))
+            AdjustOverflowCount(hash, -1);
     }
 
     private void AdjustOverflowCount(ulong hash, int change)
     {
         long others = OverflowCountBit;
-        foreach (long value in index.Find(hash)) others = Math.Max(others, value);
+        foreach (long value in index.Find(hash))
+            others = Math.Max(others, value);
         bool isCounted = others == OverflowCountBit || index.Remove(hash, others);
         others += change;
         Invariant.That(isCounted && others >= OverflowCountBit, "a former holder of a unique key is either indexed or counted");
-        if (others > OverflowCountBit) index.Add(hash, others);
+        if (others > OverflowCountBit)
+            index.Add(hash, others);
     }
 }

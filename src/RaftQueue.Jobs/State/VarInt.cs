@@ -14,7 +14,8 @@ internal static class VarInt
     /// <summary>Writes the number at offset <paramref name="offset"/> and advances the offset.</summary>
     public static void Write(Span<byte> bytes, ref int offset, ulong value)
     {
-        for (; value >= ContinuationBit; value >>= 7) bytes[offset++] = (byte)(value | ContinuationBit);
+        for (; value >= ContinuationBit; value >>= 7)
+            bytes[offset++] = (byte)(value | ContinuationBit);
         bytes[offset++] = (byte)value;
     }
 
@@ -26,7 +27,8 @@ internal static class VarInt
         {
             byte next = bytes[offset++];
             value |= (next & (ContinuationBit - 1)) << shift;
-            if (next < ContinuationBit) return value;
+            if (next < ContinuationBit)
+                return value;
         }
     }
 }

@@ -25,8 +25,10 @@ internal static class BlobClasses
     {
         int[] large = [288, 312, 336, 368, 400, 448, 504, 576, 672, 808, 1016, 1352, MaxCell];
         var layouts = new List<CellPage>();
-        for (int size = 16; size <= 256; size += Step) layouts.Add(new CellPage(size));
-        foreach (int size in large) layouts.Add(new CellPage(size));
+        for (int size = 16; size <= 256; size += Step)
+            layouts.Add(new CellPage(size));
+        foreach (int size in large)
+            layouts.Add(new CellPage(size));
         return [.. layouts];
     }
 
@@ -36,7 +38,8 @@ internal static class BlobClasses
         byte sizeClass = 0;
         for (int i = 0; i < map.Length; i++)
         {
-            if (i * Step > Layouts[sizeClass].CellSize) sizeClass++;
+            if (i * Step > Layouts[sizeClass].CellSize)
+                sizeClass++;
             map[i] = sizeClass;
         }
 

@@ -28,7 +28,8 @@ public sealed partial class BlobStore
     /// <summary>Returns the district of the page that holds a blob, or 0 for a blob that has its own chain of pages.</summary>
     public int DistrictOf(BlobRef blob)
     {
-        if (blob.IsChain) return 0;
+        if (blob.IsChain)
+            return 0;
         using PageHandle page = _pages.Pin(new PageNumber(blob.Page), PageIntent.Read);
         return DistrictOfTag(CellPage.Tag(page.Read));
     }
@@ -36,7 +37,8 @@ public sealed partial class BlobStore
     /// <summary>Moves a blob to a district. Only the returned reference is valid afterwards.</summary>
     public BlobRef Move(BlobRef blob, int district)
     {
-        if (blob.IsNone || blob.IsChain || DistrictOf(blob) == district) return blob;
+        if (blob.IsNone || blob.IsChain || DistrictOf(blob) == district)
+            return blob;
         Read(blob, _moving);
         BlobRef moved = Write(_moving.AsSpan(0, blob.Length), district);
         Free(blob);
@@ -62,12 +64,14 @@ public sealed partial class BlobStore
     /// </summary>
     private PageHeader FreeListOf(uint classes, int district, int sizeClass)
     {
-        if (district == 0) return ListAt(classes, 0, sizeClass);
+        if (district == 0)
+            return ListAt(classes, 0, sizeClass);
         (int index, int within) = Math.DivRem(district - 1, DistrictsPerPage);
         uint page = _districts.Get((uint)index);
         if (page == 0)
         {
-            while (_districts.Length <= index) _districts.Push(0);
+            while (_districts.Length <= index)
+                _districts.Push(0);
             page = _pages.Allocate().Value;
             _districts.Set((uint)index, page);
         }
@@ -101,13 +105,15 @@ public sealed partial class BlobStore
         for (uint i = 0; i < groups; i++)
         {
             uint lists = _districts.Get(((uint)own + groups - i) % groups);
-            if (lists == 0) continue;
+            if (lists == 0)
+                continue;
             using PageHandle page = _pages.Pin(new PageNumber(lists), PageIntent.Read);
             for (int before = 0; before < DistrictsPerPage; before++)
             {
                 int within = (first + DistrictsPerPage - before) % DistrictsPerPage;
                 uint freePage = page.Read.GetUInt32((within * DistrictBytes) + (sizeClass * sizeof(uint)));
-                if (freePage != 0) return freePage;
+                if (freePage != 0)
+                    return freePage;
             }
         }
 
@@ -129,9 +135,11 @@ public sealed partial class BlobStore
         uint length = _districts.Length;
         for (uint i = 0; i < length; i++)
         {
-            if (_districts.Get(i) is not 0 and var page) _pages.Free(new PageNumber(page));
+            if (_districts.Get(i) is not 0 and var page)
+                _pages.Free(new PageNumber(page));
         }
 
-        if (length > 0) _districts.Clear();
+        if (length > 0)
+            _districts.Clear();
     }
 }

@@ -28,7 +28,7 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     private const int ClassesField = 8; // the page with each class's free list and counts; 0 while the store is empty
     private const int DistrictsField = 16;
 
-    private const int ChainHeader = 4;   // holds the number of the next page
+    private const int ChainHeader = 4; // holds the number of the next page
     private const int ChainBytes = PageStore.PageSize - ChainHeader;
 
     private readonly PageStore _pages = pages;
@@ -80,8 +80,10 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     public void Free(BlobRef blob)
     {
         int length = Length(blob);
-        if (blob.IsChain) FreeChain(blob);
-        else FreeCell(blob);
+        if (blob.IsChain)
+            FreeChain(blob);
+        else
+            FreeCell(blob);
         UpdateCount(-1);
     }
 
@@ -100,11 +102,13 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         CellPage layout = BlobClasses.Layout(sizeClass);
         PageHeader list = FreeListOf(classes, district, sizeClass);
         uint freePage = FreeListHead(list);
-        if (freePage == 0 && IsSparse(classes, sizeClass)) freePage = FindFreePageNearby(classes, district, sizeClass);
+        if (freePage == 0 && IsSparse(classes, sizeClass))
+            freePage = FindFreePageNearby(classes, district, sizeClass);
         if (freePage == 0)
         {
             PageNumber fresh = _pages.Allocate();
-            using (PageHandle handle = _pages.Pin(fresh, PageIntent.Write)) CellPage.SetTag(handle.Write, TagOf(district, sizeClass));
+            using (PageHandle handle = _pages.Pin(fresh, PageIntent.Write))
+                CellPage.SetTag(handle.Write, TagOf(district, sizeClass));
             freePage = fresh.Value;
             SetFreeListHead(list, freePage);
             UpdateClassCounts(classes, sizeClass, pages: 1, layout.Cells);
@@ -118,7 +122,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         if (CellPage.Used(bytes) == layout.Cells)
         {
             int owner = DistrictOfTag(CellPage.Tag(bytes));
-            if (owner != district) list = FreeListOf(classes, owner, sizeClass);
+            if (owner != district)
+                list = FreeListOf(classes, owner, sizeClass);
             SetFreeListHead(list, CellPage.Unlink(_pages, bytes, freePage));
         }
 
@@ -142,7 +147,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
                 PageHeader list = FreeListOf(classes, district, sizeClass);
                 uint head = FreeListHead(list);
                 uint left = CellPage.Unlink(_pages, bytes, head);
-                if (left != head) SetFreeListHead(list, left);
+                if (left != head)
+                    SetFreeListHead(list, left);
             }
             else if (used == layout.Cells - 1)
             {
@@ -153,7 +159,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         }
 
         UpdateClassCounts(classes, sizeClass, pages: 0, cells: 1);
-        if (used > 0) return;
+        if (used > 0)
+            return;
         _pages.Free(new PageNumber(blob.Page));
         UpdateClassCounts(classes, sizeClass, pages: -1, -layout.Cells);
     }
@@ -181,7 +188,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         for (int left = ChainPages(blob.Length); left > 0; left--)
         {
             uint next;
-            using (PageHandle page = _pages.Pin(new PageNumber(number), PageIntent.Read)) next = page.Read.GetUInt32(0);
+            using (PageHandle page = _pages.Pin(new PageNumber(number), PageIntent.Read))
+                next = page.Read.GetUInt32(0);
             _pages.Free(new PageNumber(number));
             number = next;
         }

@@ -45,7 +45,8 @@ internal readonly ref struct BucketPage(Span<byte> bytes)
     public int IndexOf(uint hash, long value)
     {
         for (int index = IndexOf(hash, 0); index >= 0; index = IndexOf(hash, index + 1))
-            if (Value(index) == value) return index;
+            if (Value(index) == value)
+                return index;
         return -1;
     }
 

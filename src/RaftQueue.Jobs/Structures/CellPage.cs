@@ -24,7 +24,8 @@ internal readonly struct CellPage
     public CellPage(int cellSize)
     {
         int cells = (PageStore.PageSize - BitmapField) / cellSize;
-        while (FirstCell(cells) + cells * cellSize > PageStore.PageSize) cells--;
+        while (FirstCell(cells) + cells * cellSize > PageStore.PageSize)
+            cells--;
         _cellSize = (ushort)cellSize;
         _cells = (ushort)cells;
         _firstCell = (ushort)FirstCell(cells);
@@ -86,7 +87,8 @@ internal readonly struct CellPage
     public static void Link(PageStore pages, Span<byte> page, uint number, uint head)
     {
         page.SetUInt32(NextField, head);
-        if (head == 0) return;
+        if (head == 0)
+            return;
         using PageHandle next = pages.Pin(new PageNumber(head), PageIntent.Write);
         next.Write.SetUInt32(PreviousField, number);
     }
@@ -104,7 +106,8 @@ internal readonly struct CellPage
             handle.Write.SetUInt32(PreviousField, previous);
         }
 
-        if (previous == 0) return next;
+        if (previous == 0)
+            return next;
         using PageHandle before = pages.Pin(new PageNumber(previous), PageIntent.Write);
         before.Write.SetUInt32(NextField, next);
         return head;

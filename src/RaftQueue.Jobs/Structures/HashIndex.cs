@@ -41,9 +41,11 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
         uint stored = StoredHash(hash);
         HashShape shape = new(_buckets.Length);
-        if (shape.Buckets == 0) shape = new HashShape(_buckets.Push(0) + 1);
+        if (shape.Buckets == 0)
+            shape = new HashShape(_buckets.Push(0) + 1);
         AddTo(shape.BucketOf(stored), stored, value);
-        if (_header.AddToInt64(CountField, 1) > shape.ExpandAbove) Expand(shape);
+        if (_header.AddToInt64(CountField, 1) > shape.ExpandAbove)
+            Expand(shape);
     }
 
     /// <summary>Removes one matching entry. Returns false if there is none.</summary>
@@ -51,7 +53,8 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     {
         Invariant.That((ulong)value <= MaxValue, "an index value fits in 48 bits");
         HashShape shape = new(_buckets.Length);
-        if (shape.Buckets == 0) return false;
+        if (shape.Buckets == 0)
+            return false;
         uint stored = StoredHash(hash);
         uint bucket = shape.BucketOf(stored);
         uint head = _buckets.Get(bucket);
@@ -62,15 +65,19 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
             using PageHandle handle = _pages.Pin(new PageNumber(page), PageIntent.Read);
             BucketPage at = new(handle.Bytes);
             index = at.IndexOf(stored, value);
-            if (index >= 0) break;
+            if (index >= 0)
+                break;
             page = at.Next;
         }
 
-        if (page == 0) return false;
+        if (page == 0)
+            return false;
         RemoveAt(bucket, head, page, index);
         long count = _header.AddToInt64(CountField, -1);
-        if (count == 0) _buckets.Clear();
-        else if (count < shape.ContractBelow) Contract(shape);
+        if (count == 0)
+            _buckets.Clear();
+        else if (count < shape.ContractBelow)
+            Contract(shape);
         return true;
     }
 
@@ -175,7 +182,8 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
             }
 
             newest.RemoveLast();
-            if (last > 0) return;
+            if (last > 0)
+                return;
             next = newest.Next;
         }
 
@@ -222,7 +230,8 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
             uint page = chain;
             while (page != 0)
             {
-                using (PageHandle handle = _pages.Pin(new PageNumber(page), PageIntent.Read)) handle.Read.CopyTo(copy);
+                using (PageHandle handle = _pages.Pin(new PageNumber(page), PageIntent.Read))
+                    handle.Read.CopyTo(copy);
                 _pages.Free(new PageNumber(page));
                 BucketPage old = new(copy);
                 int count = old.Count;

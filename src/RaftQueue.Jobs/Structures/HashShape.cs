@@ -39,8 +39,7 @@ internal readonly struct HashShape
     /// The entry count above which the next group grows. A round starts when the groups that have not grown are 80% full, and
     /// ends when they are 95% full.
     /// </summary>
-    public long ExpandAbove =>
-        (long)GroupSize * BucketPage.Capacity * ((80L << _groupBits) + 15L * Expanded) / 100;
+    public long ExpandAbove => (long)GroupSize * BucketPage.Capacity * ((80L << _groupBits) + 15L * Expanded) / 100;
 
     /// <summary>
     /// The entry count below which the last bucket is removed, which is 25% below the count at which it was added.
@@ -53,7 +52,8 @@ internal readonly struct HashShape
         int size = group < Expanded ? GroupSize + 1 : GroupSize;
         uint column = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
         // With four buckets, the columns alternate between the two halves that will become separate groups.
-        if (size == MaxGroup) column = ((column & 1) << 1) | (column >> 1);
+        if (size == MaxGroup)
+            column = ((column & 1) << 1) | (column >> 1);
         return BucketIn(group, (int)column);
     }
 

@@ -25,6 +25,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     private const int MinRecent = 64;
     private const int MaxMoved = 128;
     private const int MaxCopied = PageStore.MaxPrefetchedPages;
+
     // a smaller step for a backlog: when a state has just become large, all entries are in the small tree
     private const int MaxMovedWhenBacklogged = 8;
 
@@ -40,16 +41,19 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public void Insert(in TreeEntry entry, bool mayMerge)
     {
         Invariant.That(_recent.Insert(entry), "an entry is inserted only once");
-        if (!mayMerge) return;
+        if (!mayMerge)
+            return;
         long share = Math.Max(MinRecent, _merged.Count / RecentShare);
-        if (_recent.Count > share) MergeNextLeaf(_recent.Count > 2 * share ? MaxMovedWhenBacklogged : MaxMoved);
+        if (_recent.Count > share)
+            MergeNextLeaf(_recent.Count > 2 * share ? MaxMovedWhenBacklogged : MaxMoved);
     }
 
     /// <summary>Removes the entry. Returns false if it does not exist.</summary>
     public bool Remove(in TreeEntry entry)
     {
         // Fast path: the entry is usually the smallest one and was merged long ago.
-        if (_merged.TryFirst(out TreeEntry first) && first == entry) return _merged.Remove(entry);
+        if (_merged.TryFirst(out TreeEntry first) && first == entry)
+            return _merged.Remove(entry);
         return _recent.Remove(entry) || _merged.Remove(entry);
     }
 
@@ -66,7 +70,9 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public bool TryNext(in TreeEntry after, out TreeEntry entry)
     {
         bool isRecent = _recent.TryNext(after, out TreeEntry recent);
-        return _merged.TryNext(after, out entry) ? TakeSmaller(isRecent, recent, ref entry) : TakeOnly(isRecent, recent, out entry);
+        return _merged.TryNext(after, out entry)
+            ? TakeSmaller(isRecent, recent, ref entry)
+            : TakeOnly(isRecent, recent, out entry);
     }
 
     /// <summary>
@@ -83,11 +89,14 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
         int count = Math.Min(into.Length, recent.Length + merged);
         // First count how many entries come from each tree. Then merge from the end, so that no unread entry is overwritten.
         int fromRecent = 0;
-        for (int fromMerged = 0; fromRecent + fromMerged < count;)
+        for (int fromMerged = 0; fromRecent + fromMerged < count; )
         {
-            bool takesRecent = fromMerged == merged || (fromRecent < recent.Length && recent[fromRecent].IsBefore(into[fromMerged]));
-            if (takesRecent) fromRecent++;
-            else fromMerged++;
+            bool takesRecent =
+                fromMerged == merged || (fromRecent < recent.Length && recent[fromRecent].IsBefore(into[fromMerged]));
+            if (takesRecent)
+                fromRecent++;
+            else
+                fromMerged++;
         }
 
         int left = count - fromRecent;
@@ -129,17 +138,21 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// <summary>Moves the next run of entries that belong to one leaf of the large tree into that leaf.</summary>
     private void MergeNextLeaf(int maxEntries)
     {
-        if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next)) return;
-        if (!_merged.TryEndOfLeaf(next, out TreeEntry end)) end = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next))
+            return;
+        if (!_merged.TryEndOfLeaf(next, out TreeEntry end))
+            end = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxMoved];
         moving = moving[.._recent.TakeRun(next, end, moving[..maxEntries])];
-        foreach (ref readonly TreeEntry entry in moving) Invariant.That(_merged.Insert(entry), "an entry is in only one of the two trees");
+        foreach (ref readonly TreeEntry entry in moving)
+            Invariant.That(_merged.Insert(entry), "an entry is in only one of the two trees");
         MergeCursor = moving[^1];
     }
 
     private static bool TakeSmaller(bool isRecent, in TreeEntry recent, ref TreeEntry entry)
     {
-        if (isRecent && recent.IsBefore(entry)) entry = recent;
+        if (isRecent && recent.IsBefore(entry))
+            entry = recent;
         return true;
     }
 

@@ -15,7 +15,8 @@ public sealed partial class OrderedTree
         for (int depth = path.Length; ; depth--)
         {
             bool appends = IsAppend(page, index);
-            if (depth > 0 && !appends && TryShiftToSibling(path[depth - 1], key, child)) return;
+            if (depth > 0 && !appends && TryShiftToSibling(path[depth - 1], key, child))
+                return;
             PageNumber right = Split(page, index, key, child, appends, out TreeKey bound);
             if (depth == 0)
             {
@@ -94,11 +95,14 @@ public sealed partial class OrderedTree
         left.SetNext(fresh.Value);
         int moved = left.Count / 2;
         // An inner node has at least two children, so that every child has a sibling to merge with.
-        if (appends) moved = left.IsLeaf ? 0 : 1;
+        if (appends)
+            moved = left.IsLeaf ? 0 : 1;
         left.MoveRight(right, moved);
         int kept = left.Count;
-        if (index > kept || appends) right.Insert(index - kept, key, child);
-        else left.Insert(index, key, child);
+        if (index > kept || appends)
+            right.Insert(index - kept, key, child);
+        else
+            left.Insert(index, key, child);
         bound = right.Key(0);
         return fresh;
     }
@@ -133,7 +137,8 @@ public sealed partial class OrderedTree
         _header.AddToInt64(CountField, -entries);
         if (path.Length > 0)
         {
-            if (isUnderfull) FixUnderflow(path);
+            if (isUnderfull)
+                FixUnderflow(path);
         }
         else if (empty)
         {
@@ -158,10 +163,12 @@ public sealed partial class OrderedTree
                 Invariant.That(leftIndex >= 0, "every child node has a sibling");
                 emptiedPage = MergeOrBalance(parent, leftIndex);
                 isParentUnderfull = parent.Count < parent.Minimum;
-                if (parent.Count == 1) onlyChild = parent.Child(0);
+                if (parent.Count == 1)
+                    onlyChild = parent.Child(0);
             }
 
-            if (emptiedPage == 0) return;
+            if (emptiedPage == 0)
+                return;
             Pages.Free(new PageNumber(emptiedPage));
             if (depth == 0 && onlyChild != 0)
             {
@@ -170,7 +177,8 @@ public sealed partial class OrderedTree
                 Pages.Free(new PageNumber(above.Page));
             }
 
-            if (!isParentUnderfull) return;
+            if (!isParentUnderfull)
+                return;
         }
     }
 

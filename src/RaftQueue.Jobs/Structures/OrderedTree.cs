@@ -58,12 +58,15 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         {
             TreeNode leaf = new(handle);
             index = leaf.CountBelow(key);
-            if (index < leaf.Count && leaf.Key(index).IsSameAs(key)) return false;
+            if (index < leaf.Count && leaf.Key(index).IsSameAs(key))
+                return false;
             full = leaf.IsFull;
-            if (!full) leaf.Insert(index, key, 0);
+            if (!full)
+                leaf.Insert(index, key, 0);
         }
 
-        if (full) InsertIntoFull(path[..depth], page, index, key);
+        if (full)
+            InsertIntoFull(path[..depth], page, index, key);
         _header.AddToInt64(CountField, 1);
         return true;
     }
@@ -94,7 +97,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     {
         TreeKey first = TreeKey.From(entries[0]);
         uint page = FindLeaf(first, out TreeKey? end);
-        if (page == 0) return 0;
+        if (page == 0)
+            return 0;
         int added = 0;
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Write))
         {
@@ -108,7 +112,12 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
 
             int maxCount = Math.Min(entries.Length, leaf.Capacity - leaf.Count);
             // A duplicate ends this run and is detected at the start of the next.
-            while (added < maxCount && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value)) && (added == 0 || entries[added - 1].IsBefore(entries[added]))) added++;
+            while (
+                added < maxCount
+                && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value))
+                && (added == 0 || entries[added - 1].IsBefore(entries[added]))
+            )
+                added++;
             leaf.InsertAll(index, entries[..added]);
         }
 
@@ -138,7 +147,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         TreeKey first = TreeKey.From(entries[0]);
         Span<Step> path = stackalloc Step[MaxHeight];
         uint page = Descend(first, path, out int depth);
-        if (page == 0) return 0;
+        if (page == 0)
+            return 0;
         int index;
         int count = 0;
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
@@ -146,10 +156,12 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             TreeNode leaf = new(handle);
             index = leaf.CountBelow(first);
             int maxCount = Math.Min(entries.Length, leaf.Count - index);
-            while (count < maxCount && leaf.Key(index + count).IsSameAs(TreeKey.From(entries[count]))) count++;
+            while (count < maxCount && leaf.Key(index + count).IsSameAs(TreeKey.From(entries[count])))
+                count++;
         }
 
-        if (count > 0) RemoveFromLeaf(path[..depth], page, index, count);
+        if (count > 0)
+            RemoveFromLeaf(path[..depth], page, index, count);
         return count;
     }
 
@@ -163,7 +175,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         TreeKey bound = TreeKey.From(end);
         Span<Step> path = stackalloc Step[MaxHeight];
         uint page = Descend(first, path, out int depth);
-        if (page == 0) return 0;
+        if (page == 0)
+            return 0;
         int index;
         int count = 0;
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
@@ -174,7 +187,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
                 into[count] = leaf.Key(index + count).ToEntry();
         }
 
-        if (count > 0) RemoveFromLeaf(path[..depth], page, index, count);
+        if (count > 0)
+            RemoveFromLeaf(path[..depth], page, index, count);
         return count;
     }
 
@@ -188,7 +202,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     {
         TreeKey key = TreeKey.From(after);
         uint page = Find(key);
-        if (page == 0) return TryFirstOf(0, out entry);
+        if (page == 0)
+            return TryFirstOf(0, out entry);
         uint next;
         using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
         {
@@ -221,7 +236,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             for (int i = 0; i < count; i++)
             {
                 TreeEntry entry = leaf.Key(i).ToEntry();
-                if (entry.Time > time) return copied;
+                if (entry.Time > time)
+                    return copied;
                 into[copied++] = entry;
             }
 
@@ -295,7 +311,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     private bool TryFirstOf(uint page, out TreeEntry entry)
     {
         entry = default;
-        if (page == 0) return false;
+        if (page == 0)
+            return false;
         using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
         TreeNode leaf = new(handle);
         Invariant.That(leaf.Count > 0, "no leaf is empty");
@@ -337,7 +354,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
             TreeNode node = new(handle);
             int index = node.CountThrough(key) - 1;
-            if (index + 1 < node.Count) end = node.Key(index + 1);
+            if (index + 1 < node.Count)
+                end = node.Key(index + 1);
             page = node.Child(index);
         }
 
@@ -367,7 +385,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     private void CreateRoot(in TreeKey key)
     {
         PageNumber root = Pages.Allocate();
-        using (PageHandle handle = Pages.Pin(root, PageIntent.Write)) TreeNode.Create(handle, 0).Insert(0, key, 0);
+        using (PageHandle handle = Pages.Pin(root, PageIntent.Write))
+            TreeNode.Create(handle, 0).Insert(0, key, 0);
         using PageHandle top = _header.Pin(PageIntent.Write);
         Span<byte> header = _header.Write(top);
         header.SetInt64(CountField, 1);
@@ -383,6 +402,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         Span<byte> header = _header.Write(handle);
         header.SetUInt32(RootField, root);
         header.SetUInt32(HeightField, (uint)height);
-        if (root == 0) header.SetUInt32(FirstField, 0);
+        if (root == 0)
+            header.SetUInt32(FirstField, 0);
     }
 }

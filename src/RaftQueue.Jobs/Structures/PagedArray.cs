@@ -60,7 +60,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     public uint Push(uint value)
     {
         (uint root, uint length, int height) = ReadHeader();
-        if ((length & (Fanout - 1)) == 0) AddLeaf(ref root, length, ref height);
+        if ((length & (Fanout - 1)) == 0)
+            AddLeaf(ref root, length, ref height);
         WriteHeader(root, length + 1, height);
         Set(length, value);
         return length;
@@ -73,7 +74,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         Invariant.That(length > 0, "the array is not empty when an element is popped");
         length--;
         Set(length, 0);
-        if ((length & (Fanout - 1)) == 0) RemoveLeaf(ref root, length, ref height);
+        if ((length & (Fanout - 1)) == 0)
+            RemoveLeaf(ref root, length, ref height);
         WriteHeader(root, length, height);
     }
 
@@ -82,7 +84,7 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     {
         (uint root, uint length, int height) = ReadHeader();
         uint chunks = (length + Fanout - 1) >> FanoutBits;
-        for (uint chunk = chunks; chunk-- > 0;)
+        for (uint chunk = chunks; chunk-- > 0; )
             RemoveLeaf(ref root, chunk << FanoutBits, ref height);
         WriteHeader(root, 0, height);
     }
@@ -107,7 +109,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         }
 
         uint page = root;
-        for (int level = height - 2; level >= 0; level--) page = ChildOrNew(page, LevelsAbove(chunk, level));
+        for (int level = height - 2; level >= 0; level--)
+            page = ChildOrNew(page, LevelsAbove(chunk, level));
         Mirror(chunk, page, fresh: true);
     }
 
@@ -115,7 +118,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     {
         using PageHandle handle = pages.Pin(new PageNumber(parent), PageIntent.Write);
         uint child = handle.Bytes.GetUInt32(position * sizeof(uint));
-        if (child != 0) return child;
+        if (child != 0)
+            return child;
         child = pages.Allocate().Value;
         handle.Bytes.SetUInt32(position * sizeof(uint), child);
         return child;
@@ -137,7 +141,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         else if (height > 1 && (ulong)first == 1UL << (FanoutBits * (height - 1)))
         {
             PageNumber old = new(root);
-            using (PageHandle handle = pages.Pin(old, PageIntent.Read)) root = handle.Bytes.GetUInt32(0);
+            using (PageHandle handle = pages.Pin(old, PageIntent.Read))
+                root = handle.Bytes.GetUInt32(0);
             pages.Free(old);
             height--;
         }
@@ -163,7 +168,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
                 handle.Bytes.SetUInt32(position * sizeof(uint), 0);
             }
 
-            if (!childGone || position > 0) return;
+            if (!childGone || position > 0)
+                return;
         }
 
         pages.Free(new PageNumber(page));
@@ -171,7 +177,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
 
     private ref Chunk Load(uint chunk)
     {
-        if (chunk < (uint)_chunks.Length && _chunks[chunk].Values is not null) return ref _chunks[chunk];
+        if (chunk < (uint)_chunks.Length && _chunks[chunk].Values is not null)
+            return ref _chunks[chunk];
         (uint page, uint length, int height) = ReadHeader();
         Invariant.That(chunk << FanoutBits < length, "the chunk is within the array's length");
         for (int level = height - 2; level >= 0; level--)
@@ -193,7 +200,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         if (!fresh)
         {
             using PageHandle handle = pages.Pin(new PageNumber(page), PageIntent.Read);
-            for (int i = 0; i < Fanout; i++) mirror.Values[i] = handle.Bytes.GetUInt32(i * sizeof(uint));
+            for (int i = 0; i < Fanout; i++)
+                mirror.Values[i] = handle.Bytes.GetUInt32(i * sizeof(uint));
         }
 
         return ref mirror;
@@ -201,7 +209,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
 
     private void Unmirror(uint chunk)
     {
-        if (chunk >= (uint)_chunks.Length) return;
+        if (chunk >= (uint)_chunks.Length)
+            return;
         // The first chunk's array is reused, so that alternating between zero and one element does not allocate.
         uint[]? kept = chunk == 0 ? _chunks[0].Values : null;
         kept?.AsSpan().Clear();

@@ -26,8 +26,8 @@ public sealed class RecordSlab
     public const int MaxRecordSize = 1024;
 
     private const int CountField = 0;
-    private const int FreeListField = 8;       // head of the list of pages with free cells
-    private const int VacantField = 12;    // first directory index without a page, plus one
+    private const int FreeListField = 8; // head of the list of pages with free cells
+    private const int VacantField = 12; // first directory index without a page, plus one
     private const int RecordSizeField = 16;
     private const int DirectoryField = 20;
 
@@ -78,11 +78,13 @@ public sealed class RecordSlab
             freePage = header.GetUInt32(FreeListField);
         }
 
-        if (freePage == 0) freePage = AddPage();
+        if (freePage == 0)
+            freePage = AddPage();
         using PageHandle page = _pages.Pin(new PageNumber(freePage), PageIntent.Write);
         Span<byte> bytes = page.Write;
         int cell = _layout.Take(bytes);
-        if (CellPage.Used(bytes) == _layout.Cells) _header.SetUInt32(FreeListField, CellPage.Unlink(_pages, bytes, freePage));
+        if (CellPage.Used(bytes) == _layout.Cells)
+            _header.SetUInt32(FreeListField, CellPage.Unlink(_pages, bytes, freePage));
         return (((long)CellPage.Tag(bytes) << _cellBits) | (uint)cell) + 1;
     }
 
@@ -115,7 +117,8 @@ public sealed class RecordSlab
             }
         }
 
-        if (used == 0) DropPage(number, index, lastRecord: count == 0);
+        if (used == 0)
+            DropPage(number, index, lastRecord: count == 0);
     }
 
     /// <summary>Like <see cref="Pin"/>, but for an untrusted slot. Returns false if the slot holds no record.</summary>
@@ -124,7 +127,8 @@ public sealed class RecordSlab
     {
         record = default;
         uint number = PageOf(slot, out int cell);
-        if (number == 0) return false;
+        if (number == 0)
+            return false;
         PageHandle page = _pages.Pin(new PageNumber(number), intent);
         if (_layout.IsUsed(page.Read, cell))
         {
@@ -140,7 +144,8 @@ public sealed class RecordSlab
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RecordHandle Pin(long slot, PageIntent intent)
     {
-        if (!TryPin(slot, intent, out RecordHandle record)) Invariant.Broken("only an allocated slot is pinned");
+        if (!TryPin(slot, intent, out RecordHandle record))
+            Invariant.Broken("only an allocated slot is pinned");
         return record;
     }
 
@@ -180,11 +185,13 @@ public sealed class RecordSlab
         for (long key = after; key < end; key = (key | (slotsPerPage - 1)) + 1)
         {
             uint number = PageOf(key + 1, out int first);
-            if (number == 0) continue;
+            if (number == 0)
+                continue;
             using PageHandle page = _pages.Pin(new PageNumber(number), PageIntent.Read);
             for (int cell = first; cell < _layout.Cells; cell++)
             {
-                if (!_layout.IsUsed(page.Read, cell)) continue;
+                if (!_layout.IsUsed(page.Read, cell))
+                    continue;
                 long slot = (key & ~(slotsPerPage - 1)) + cell + 1;
                 return slot <= through ? slot : 0;
             }
@@ -199,9 +206,11 @@ public sealed class RecordSlab
     {
         ulong key = (ulong)slot - 1;
         cell = (int)key & ((1 << _cellBits) - 1);
-        if (key >= 1UL << SlotBits) return 0;
+        if (key >= 1UL << SlotBits)
+            return 0;
         ulong index = key >> _cellBits;
-        if (index > uint.MaxValue) return 0;
+        if (index > uint.MaxValue)
+            return 0;
         uint element = _directory.Get((uint)index);
         return (element & VacantBit) == 0 ? element : 0;
     }

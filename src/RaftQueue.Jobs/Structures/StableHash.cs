@@ -32,7 +32,8 @@ public static class StableHash
             data = data[sizeof(ulong)..];
         }
 
-        for (int i = 0; i < data.Length; i++) last |= (ulong)data[i] << (8 * i);
+        for (int i = 0; i < data.Length; i++)
+            last |= (ulong)data[i] << (8 * i);
         d ^= last;
         Round(ref a, ref b, ref c, ref d);
         a ^= last;

@@ -21,17 +21,17 @@ internal readonly struct TreeKey(ulong high, ulong middle, uint low)
         return new TreeKey(
             ((ulong)entry.Time << 16) | ((ulong)entry.Sequence >> 40),
             ((ulong)entry.Sequence << 24) | ((ulong)entry.Value >> 24),
-            (uint)entry.Value & 0xFFFFFF);
+            (uint)entry.Value & 0xFFFFFF
+        );
     }
 
-    public TreeEntry ToEntry() => new(
-        (long)(High >> 16),
-        (long)(((High & 0xFFFF) << 40) | (Middle >> 24)),
-        (long)(((Middle & 0xFFFFFF) << 24) | Low));
+    public TreeEntry ToEntry() =>
+        new((long)(High >> 16), (long)(((High & 0xFFFF) << 40) | (Middle >> 24)), (long)(((Middle & 0xFFFFFF) << 24) | Low));
 
-    public bool IsLessThan(in TreeKey other) => High != other.High
-        ? High < other.High
-        : Middle != other.Middle ? Middle < other.Middle : Low < other.Low;
+    public bool IsLessThan(in TreeKey other) =>
+        High != other.High ? High < other.High
+        : Middle != other.Middle ? Middle < other.Middle
+        : Low < other.Low;
 
     public bool IsSameAs(in TreeKey other) => High == other.High && Middle == other.Middle && Low == other.Low;
 }

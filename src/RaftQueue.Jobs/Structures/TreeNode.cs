@@ -121,7 +121,8 @@ internal readonly ref struct TreeNode
         Invariant.That(count < Capacity, "a tree node has space for the inserted entry");
         _bytes.Slice(Offset(index), (count - index) * _stride).CopyTo(_bytes[Offset(index + 1)..]);
         SetKey(index, key);
-        if (!IsLeaf) _bytes.SetUInt32(Offset(index) + KeyBytes, child);
+        if (!IsLeaf)
+            _bytes.SetUInt32(Offset(index) + KeyBytes, child);
         _bytes.SetUInt16(CountField, (ushort)(count + 1));
     }
 
@@ -131,7 +132,8 @@ internal readonly ref struct TreeNode
         int count = Count;
         Invariant.That(IsLeaf && count + entries.Length <= Capacity, "the node is a leaf with space for the inserted entries");
         _bytes[Offset(index)..Offset(count)].CopyTo(_bytes[Offset(index + entries.Length)..]);
-        for (int i = 0; i < entries.Length; i++) SetKey(index + i, TreeKey.From(entries[i]));
+        for (int i = 0; i < entries.Length; i++)
+            SetKey(index + i, TreeKey.From(entries[i]));
         _bytes.SetUInt16(CountField, (ushort)(count + entries.Length));
     }
 
@@ -172,8 +174,10 @@ internal readonly ref struct TreeNode
     {
         int count = Count;
         int half = (count + right.Count) / 2;
-        if (count > half) MoveRight(right, count - half);
-        else MoveLeft(right, half - count);
+        if (count > half)
+            MoveRight(right, count - half);
+        else
+            MoveLeft(right, half - count);
     }
 
     private int Offset(int index) => HeaderBytes + index * _stride;
@@ -197,7 +201,8 @@ internal readonly ref struct TreeNode
     private static bool IsBelowSameHigh(ref byte entry, in TreeKey key)
     {
         ulong middle = ReadUInt64(ref Unsafe.Add(ref entry, 8));
-        if (middle != key.Middle) return middle < key.Middle;
+        if (middle != key.Middle)
+            return middle < key.Middle;
         uint low = Unsafe.Add(ref entry, 16) | ((uint)Unsafe.Add(ref entry, 17) << 8) | ((uint)Unsafe.Add(ref entry, 18) << 16);
         return low < key.Low;
     }

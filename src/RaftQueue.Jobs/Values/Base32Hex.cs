@@ -32,17 +32,19 @@ internal static class Base32Hex
         foreach (byte digit in digits)
         {
             int number = NumberOf(digit);
-            if (number < 0 || value >> 123 != 0) return false;
+            if (number < 0 || value >> 123 != 0)
+                return false;
             value = (value << 5) | (uint)number;
         }
 
         return !digits.IsEmpty;
     }
 
-    private static int NumberOf(byte digit) => digit switch
-    {
-        >= (byte)'0' and <= (byte)'9' => digit - '0',
-        >= (byte)'a' and <= (byte)'v' => digit - 'a' + 10,
-        _ => -1,
-    };
+    private static int NumberOf(byte digit) =>
+        digit switch
+        {
+            >= (byte)'0' and <= (byte)'9' => digit - '0',
+            >= (byte)'a' and <= (byte)'v' => digit - 'a' + 10,
+            _ => -1,
+        };
 }

@@ -16,4 +16,5 @@ public readonly record struct CommandResult(
     int Offset,
     int Length,
     bool Keyed,
-    byte[]? OwnArray);
+    byte[]? OwnArray
+);

@@ -7,18 +7,43 @@ public static class CommandTypes
     /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard. Such
     /// commands are admitted even while new work is rejected.
     /// </summary>
-    public static bool IsFinishing(this CommandType type) => type is CommandType.Ack or CommandType.Nack or CommandType.Extend
-        or CommandType.Release or CommandType.Reschedule or CommandType.Cancel or CommandType.Revoke or CommandType.Purge or CommandType.Bulk
-        or CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.DeleteQueue
-        or CommandType.Checkpoint or CommandType.PauseDelivery || type.IsShardMessage();
+    public static bool IsFinishing(this CommandType type) =>
+        type
+            is CommandType.Ack
+                or CommandType.Nack
+                or CommandType.Extend
+                or CommandType.Release
+                or CommandType.Reschedule
+                or CommandType.Cancel
+                or CommandType.Revoke
+                or CommandType.Purge
+                or CommandType.Bulk
+                or CommandType.DeleteSchedule
+                or CommandType.PauseSchedule
+                or CommandType.DeleteQueue
+                or CommandType.Checkpoint
+                or CommandType.PauseDelivery
+        || type.IsShardMessage();
 
     /// <summary>
     /// Returns whether the command is a message from another shard's outbox. Only these types may be added to an outbox.
     /// </summary>
-    public static bool IsShardMessage(this CommandType type) => type is CommandType.DeadLetter or CommandType.FollowUps
-        or CommandType.Await or CommandType.DependencyChanged or CommandType.MovedJob or CommandType.LimitPlace;
+    public static bool IsShardMessage(this CommandType type) =>
+        type
+            is CommandType.DeadLetter
+                or CommandType.FollowUps
+                or CommandType.Await
+                or CommandType.DependencyChanged
+                or CommandType.MovedJob
+                or CommandType.LimitPlace;
 
     /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>
     public static bool IsRepeatable(this CommandType type) =>
-        type is CommandType.Ack or CommandType.Nack or CommandType.Extend or CommandType.Release or CommandType.Reschedule or CommandType.Cancel;
+        type
+            is CommandType.Ack
+                or CommandType.Nack
+                or CommandType.Extend
+                or CommandType.Release
+                or CommandType.Reschedule
+                or CommandType.Cancel;
 }

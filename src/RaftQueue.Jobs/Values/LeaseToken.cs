@@ -26,11 +26,15 @@ public readonly record struct LeaseToken(JobId Job, ulong Fence)
     public static bool TryParse(ReadOnlySpan<byte> utf8, out LeaseToken token)
     {
         token = default;
-        if (utf8.Length is < JobId.TextLength + 2 or > MaxTextLength || utf8[JobId.TextLength] != '.') return false;
-        if (!JobId.TryParse(utf8[..JobId.TextLength], out JobId job)) return false;
+        if (utf8.Length is < JobId.TextLength + 2 or > MaxTextLength || utf8[JobId.TextLength] != '.')
+            return false;
+        if (!JobId.TryParse(utf8[..JobId.TextLength], out JobId job))
+            return false;
         ReadOnlySpan<byte> digits = utf8[(JobId.TextLength + 1)..];
-        if (!Base32Hex.TryRead(digits, out UInt128 fence) || fence > ulong.MaxValue) return false;
-        if (Base32Hex.DigitCount((ulong)fence) != digits.Length) return false;
+        if (!Base32Hex.TryRead(digits, out UInt128 fence) || fence > ulong.MaxValue)
+            return false;
+        if (Base32Hex.DigitCount((ulong)fence) != digits.Length)
+            return false;
         token = new LeaseToken(job, (ulong)fence);
         return true;
     }

@@ -7,5 +7,6 @@ namespace RaftQueue.Jobs;
 public static class LimitName
 {
     public static bool IsValidSettingName(ReadOnlySpan<byte> utf8) =>
-        QueueName.IsValid(utf8) || (utf8.Length <= QueueName.MaxLength && utf8.EndsWith("*"u8) && (utf8.Length == 1 || QueueName.IsValid(utf8[..^1])));
+        QueueName.IsValid(utf8)
+        || (utf8.Length <= QueueName.MaxLength && utf8.EndsWith("*"u8) && (utf8.Length == 1 || QueueName.IsValid(utf8[..^1])));
 }

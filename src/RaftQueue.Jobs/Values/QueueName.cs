@@ -10,8 +10,9 @@ public static class QueueName
 {
     public const int MaxLength = 128;
 
-    private static readonly SearchValues<byte> Allowed =
-        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:-"u8);
+    private static readonly SearchValues<byte> Allowed = SearchValues.Create(
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:-"u8
+    );
 
     public static bool IsValid(ReadOnlySpan<byte> utf8) =>
         utf8.Length is >= 1 and <= MaxLength && !utf8.ContainsAnyExcept(Allowed);

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>One attempt in a <see cref="JobView"/>: <c>[ attempt, worker|nil, startedAt, endedAt|nil, outcome, error|nil ]</c>.</summary>
+/// <summary>
+/// One attempt in a <see cref="JobView"/>: <c>[ attempt, worker|nil, startedAt, endedAt|nil, outcome, error|nil ]</c>.
+/// </summary>
 public ref struct AttemptView
 {
     internal const int FieldCount = 6;

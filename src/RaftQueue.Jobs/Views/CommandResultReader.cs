@@ -31,8 +31,10 @@ public ref struct CommandResultReader
     {
         result = default;
         var reader = new MessagePackReader(encoded);
-        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out result.Code)) return false;
-        if (!reader.TryReadBool(out result.Replayed) || !reader.TryReadInt64(out long index)) return false;
+        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out result.Code))
+            return false;
+        if (!reader.TryReadBool(out result.Replayed) || !reader.TryReadInt64(out long index))
+            return false;
         result.Index = new LogIndex(index);
         result.Body = reader;
         return true;

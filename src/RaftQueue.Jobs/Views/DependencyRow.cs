@@ -28,7 +28,8 @@ public ref struct DependencyRow
     public static bool TryRead(scoped ref MessagePackReader reader, out DependencyRow row)
     {
         row = default;
-        bool isValid = reader.TryReadArray(FieldCount)
+        bool isValid =
+            reader.TryReadArray(FieldCount)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadInt32(out int shard)

@@ -14,10 +14,14 @@ public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState Sta
     public static bool TryRead(scoped ref MessagePackReader reader, out EnqueueRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount)) return false;
-        if (!reader.TryReadUInt64(out ulong sequence) || !reader.TryReadInt64(out long slot)) return false;
-        if (!reader.TryReadEnum(out JobState state) || !reader.TryReadBool(out bool created)) return false;
-        if (!reader.TryReadBool(out bool duplicate) || !reader.TryReadBoolOrNil(out bool? replaced)) return false;
+        if (!reader.TryReadArray(FieldCount))
+            return false;
+        if (!reader.TryReadUInt64(out ulong sequence) || !reader.TryReadInt64(out long slot))
+            return false;
+        if (!reader.TryReadEnum(out JobState state) || !reader.TryReadBool(out bool created))
+            return false;
+        if (!reader.TryReadBool(out bool duplicate) || !reader.TryReadBoolOrNil(out bool? replaced))
+            return false;
         row = new EnqueueRow(sequence, slot, state, created, duplicate, replaced);
         return true;
     }

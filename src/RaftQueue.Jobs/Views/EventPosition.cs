@@ -11,7 +11,8 @@ public readonly record struct EventPosition(LogIndex Index, int Number) : ICompa
     /// <summary>Returns the position after all events of an entry.</summary>
     public static EventPosition EndOf(LogIndex index) => new(index, int.MaxValue);
 
-    public int CompareTo(EventPosition other) => Index == other.Index ? Number.CompareTo(other.Number) : Index.CompareTo(other.Index);
+    public int CompareTo(EventPosition other) =>
+        Index == other.Index ? Number.CompareTo(other.Number) : Index.CompareTo(other.Index);
 
     public static bool operator <(EventPosition left, EventPosition right) => left.CompareTo(right) < 0;
 

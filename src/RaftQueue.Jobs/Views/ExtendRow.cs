@@ -13,9 +13,12 @@ public readonly record struct ExtendRow(TokenStatus Status, long ExpiresAtMs, lo
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadEnum(out TokenStatus status)) return false;
-        if (!reader.TryReadInt64(out long expires) || !reader.TryReadInt64(out long remaining)) return false;
-        if (!reader.TryReadBool(out bool cancelRequested)) return false;
+        if (!reader.TryReadArray(FieldCount) || !reader.TryReadEnum(out TokenStatus status))
+            return false;
+        if (!reader.TryReadInt64(out long expires) || !reader.TryReadInt64(out long remaining))
+            return false;
+        if (!reader.TryReadBool(out bool cancelRequested))
+            return false;
         row = new ExtendRow(status, expires, remaining, cancelRequested);
         return true;
     }

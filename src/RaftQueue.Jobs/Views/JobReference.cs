@@ -36,8 +36,10 @@ public ref struct JobReference
     public static bool TryRead(scoped ref MessagePackReader reader, out JobReference job)
     {
         job = default;
-        if (reader.TryReadNil()) return true;
-        bool isValid = reader.TryReadArray(FieldCount)
+        if (reader.TryReadNil())
+            return true;
+        bool isValid =
+            reader.TryReadArray(FieldCount)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt32(out int shard)
             & reader.TryReadInt64(out long slot)

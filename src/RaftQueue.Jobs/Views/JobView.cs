@@ -105,15 +105,20 @@ public ref struct JobView
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
-        bool isValid = reader.TryReadArrayHeader(out int count)
+        bool isValid =
+            reader.TryReadArrayHeader(out int count)
             && count is FieldCount or MovedFieldCount or GroupedFieldCount or DependentFieldCount or LimitedFieldCount
             && read.TryReadFields(ref reader);
         if (isValid && count >= MovedFieldCount)
             isValid = JobReference.TryRead(ref reader, out read.Origin) && JobReference.TryRead(ref reader, out read.MovedTo);
-        if (isValid && count >= GroupedFieldCount) isValid = reader.TryReadString(out read.Group);
+        if (isValid && count >= GroupedFieldCount)
+            isValid = reader.TryReadString(out read.Group);
         if (isValid && count >= DependentFieldCount)
-            isValid = TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies) && TryReadRows(ref reader, out read.DependentCount, out read.Dependents);
-        if (isValid && count == LimitedFieldCount) isValid = LimitNames.TryRead(ref reader, out read.Limits) && reader.TryReadStringOrNil(out read.HeldBackBy);
+            isValid =
+                TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies)
+                && TryReadRows(ref reader, out read.DependentCount, out read.Dependents);
+        if (isValid && count == LimitedFieldCount)
+            isValid = LimitNames.TryRead(ref reader, out read.Limits) && reader.TryReadStringOrNil(out read.HeldBackBy);
         view = read;
         return isValid;
     }
@@ -165,9 +170,12 @@ public ref struct JobView
     private bool TryReadLease(scoped ref MessagePackReader reader)
     {
         HasLease = !reader.TryReadNil();
-        return !HasLease || (reader.TryReadArray(3)
-            && reader.TryReadStringOrNil(out LeaseWorker)
-            && reader.TryReadUInt64(out LeaseFence)
-            && reader.TryReadInt64(out LeaseExpiresAtMs));
+        return !HasLease
+            || (
+                reader.TryReadArray(3)
+                && reader.TryReadStringOrNil(out LeaseWorker)
+                && reader.TryReadUInt64(out LeaseFence)
+                && reader.TryReadInt64(out LeaseExpiresAtMs)
+            );
     }
 }

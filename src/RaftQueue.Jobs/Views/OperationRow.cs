@@ -12,8 +12,10 @@ public readonly record struct OperationRow(ulong Number, long Slot)
     public static bool TryRead(scoped ref MessagePackReader reader, out OperationRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount)) return false;
-        if (!reader.TryReadUInt64(out ulong number) || !reader.TryReadInt64(out long slot)) return false;
+        if (!reader.TryReadArray(FieldCount))
+            return false;
+        if (!reader.TryReadUInt64(out ulong number) || !reader.TryReadInt64(out long slot))
+            return false;
         row = new OperationRow(number, slot);
         return true;
     }

@@ -12,9 +12,12 @@ public readonly record struct OperationView(bool Done, long Matched, long Change
     public static bool TryRead(scoped ref MessagePackReader reader, out OperationView view)
     {
         view = default;
-        if (!reader.TryReadArray(FieldCount)) return false;
-        if (!reader.TryReadBool(out bool done) || !reader.TryReadInt64(out long matched)) return false;
-        if (!reader.TryReadInt64(out long changed) || !reader.TryReadInt64(out long skipped)) return false;
+        if (!reader.TryReadArray(FieldCount))
+            return false;
+        if (!reader.TryReadBool(out bool done) || !reader.TryReadInt64(out long matched))
+            return false;
+        if (!reader.TryReadInt64(out long changed) || !reader.TryReadInt64(out long skipped))
+            return false;
         view = new OperationView(done, matched, changed, skipped);
         return true;
     }

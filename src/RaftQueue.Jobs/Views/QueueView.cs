@@ -36,23 +36,30 @@ public ref struct QueueView
     public static bool TryRead(scoped ref MessagePackReader reader, out QueueView view)
     {
         view = default;
-        if (!reader.TryReadArray(FieldCount)) return false;
-        if (!reader.TryReadString(out view.Name) || reader.NextType is not (MessagePackType.Map or MessagePackType.Nil)) return false;
-        if (!reader.TryReadRaw(out view.Settings) || !reader.TryReadBool(out view.Paused)) return false;
-        if (!reader.TryReadArray(JobStates.Count)) return false;
+        if (!reader.TryReadArray(FieldCount))
+            return false;
+        if (!reader.TryReadString(out view.Name) || reader.NextType is not (MessagePackType.Map or MessagePackType.Nil))
+            return false;
+        if (!reader.TryReadRaw(out view.Settings) || !reader.TryReadBool(out view.Paused))
+            return false;
+        if (!reader.TryReadArray(JobStates.Count))
+            return false;
         for (int i = 0; i < JobStates.Count; i++)
         {
-            if (!reader.TryReadInt64(out view._counts[i])) return false;
+            if (!reader.TryReadInt64(out view._counts[i]))
+                return false;
         }
 
-        bool isRead = reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
+        bool isRead =
+            reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
             && reader.TryReadInt64(out view.EnqueuedTotal)
             && reader.TryReadInt64(out view.SucceededTotal)
             && reader.TryReadInt64(out view.FailedTotal)
             && reader.TryReadInt64(out view.Retrying)
             && reader.TryReadArrayHeader(out view.HeldByCount);
         view.HeldBy = reader;
-        for (int i = 0; isRead && i < view.HeldByCount; i++) isRead = HeldByRow.TryRead(ref reader, out _);
+        for (int i = 0; isRead && i < view.HeldByCount; i++)
+            isRead = HeldByRow.TryRead(ref reader, out _);
         return isRead;
     }
 }

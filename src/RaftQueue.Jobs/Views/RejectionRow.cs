@@ -13,9 +13,12 @@ public readonly record struct RejectionRow(int JobIndex, ResultCode Code, ulong?
     public static bool TryRead(scoped ref MessagePackReader reader, out RejectionRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount)) return false;
-        if (!reader.TryReadInt32(out int index) || !reader.TryReadEnum(out ResultCode code)) return false;
-        if (!reader.TryReadUInt64OrNil(out ulong? sequence) || !reader.TryReadInt64OrNil(out long? slot)) return false;
+        if (!reader.TryReadArray(FieldCount))
+            return false;
+        if (!reader.TryReadInt32(out int index) || !reader.TryReadEnum(out ResultCode code))
+            return false;
+        if (!reader.TryReadUInt64OrNil(out ulong? sequence) || !reader.TryReadInt64OrNil(out long? slot))
+            return false;
         row = new RejectionRow(index, code, sequence, slot);
         return true;
     }

@@ -10,4 +10,12 @@ namespace RaftQueue.Jobs.Views;
 /// <param name="AfterMs">All fire times up to this time (Unix ms) are already known.</param>
 /// <param name="FreeCapacity">How many more fire times the schedule can store.</param>
 public sealed record ScheduleTiming(
-    byte[] Name, ulong Number, string? Cron, string? TimeZone, long? EveryMs, MissedChoice Missed, long AfterMs, int FreeCapacity);
+    byte[] Name,
+    ulong Number,
+    string? Cron,
+    string? TimeZone,
+    long? EveryMs,
+    MissedChoice Missed,
+    long AfterMs,
+    int FreeCapacity
+);

@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// A recurring schedule: <c>[ name, number, schedule, paused, knownThrough, [ time, … ], lastSequence, lastSlot, errorAt|nil, error ]</c>. Times are Unix ms.
+/// A recurring schedule: <c>[ name, number, schedule, paused, knownThrough, [ time, … ], lastSequence, lastSlot, errorAt|nil,
+/// error ]</c>. Times are Unix ms.
 /// </summary>
 public ref struct ScheduleView
 {
@@ -33,13 +34,21 @@ public ref struct ScheduleView
     public static bool TryRead(scoped ref MessagePackReader reader, out ScheduleView view)
     {
         view = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadString(out view.Name) || !reader.TryReadUInt64(out view.Number)) return false;
-        if (!reader.TryReadRaw(out ReadOnlySpan<byte> spec) || !ScheduleSpec.TryRead(spec, out view.Spec)) return false;
-        if (!reader.TryReadBool(out view.Paused) || !reader.TryReadInt64(out view.KnownThroughMs) || !reader.TryReadArrayHeader(out int count)) return false;
+        if (!reader.TryReadArray(FieldCount) || !reader.TryReadString(out view.Name) || !reader.TryReadUInt64(out view.Number))
+            return false;
+        if (!reader.TryReadRaw(out ReadOnlySpan<byte> spec) || !ScheduleSpec.TryRead(spec, out view.Spec))
+            return false;
+        if (
+            !reader.TryReadBool(out view.Paused)
+            || !reader.TryReadInt64(out view.KnownThroughMs)
+            || !reader.TryReadArrayHeader(out int count)
+        )
+            return false;
         view.Times = new long[count];
         foreach (ref long time in view.Times.AsSpan())
         {
-            if (!reader.TryReadInt64(out time)) return false;
+            if (!reader.TryReadInt64(out time))
+                return false;
         }
 
         return reader.TryReadUInt64(out view.LastSequence)

@@ -14,29 +14,40 @@ namespace RaftQueue.Jobs.Views;
 /// </param>
 /// <param name="Refusal">Why a follow-up job was rejected.</param>
 /// <param name="Refused">The index of the rejected follow-up job.</param>
-public readonly record struct TokenRow(TokenStatus Status, IReadOnlyList<string?>? FollowUps = null, ResultCode Refusal = default, int Refused = 0)
+public readonly record struct TokenRow(
+    TokenStatus Status,
+    IReadOnlyList<string?>? FollowUps = null,
+    ResultCode Refusal = default,
+    int Refused = 0
+)
 {
     internal const int FieldCount = 1;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out TokenRow row)
     {
         row = default;
-        if (!reader.TryReadArrayHeader(out int fields) || !reader.TryReadEnum(out TokenStatus status)) return false;
+        if (!reader.TryReadArrayHeader(out int fields) || !reader.TryReadEnum(out TokenStatus status))
+            return false;
         row = new TokenRow(status);
-        if (fields == FieldCount) return true;
-        if (status != TokenStatus.Refused) return TryReadFollowUps(ref reader, ref row);
-        if (!reader.TryReadEnum(out ResultCode refusal) || !reader.TryReadInt32(out int refused)) return false;
+        if (fields == FieldCount)
+            return true;
+        if (status != TokenStatus.Refused)
+            return TryReadFollowUps(ref reader, ref row);
+        if (!reader.TryReadEnum(out ResultCode refusal) || !reader.TryReadInt32(out int refused))
+            return false;
         row = row with { Refusal = refusal, Refused = refused };
         return true;
     }
 
     private static bool TryReadFollowUps(scoped ref MessagePackReader reader, ref TokenRow row)
     {
-        if (!reader.TryReadArrayHeader(out int count)) return false;
+        if (!reader.TryReadArrayHeader(out int count))
+            return false;
         var ids = new string?[count];
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadStringOrNil(JobId.TextLength, out ReadOnlySpan<byte> id)) return false;
+            if (!reader.TryReadStringOrNil(JobId.TextLength, out ReadOnlySpan<byte> id))
+                return false;
             ids[i] = id.IsEmpty ? null : Encoding.ASCII.GetString(id);
         }
 

@@ -35,9 +35,11 @@ public static class CheckpointCheck
             report.Checkpoints.Add(superblock.Info);
             (TableNode? root, SlotMap map) = TableReader.Read(file, superblock, report.Add);
             used.AddAll(map);
-            if (root is null) continue;
+            if (root is null)
+                continue;
             CheckPages(file, superblock, root, report, progress);
-            if (isRoot is not null) CheckRoot(file, superblock, root, report, isRoot);
+            if (isRoot is not null)
+                CheckRoot(file, superblock, root, report, isRoot);
         }
 
         report.UsedSlots = used.Count();
@@ -46,15 +48,25 @@ public static class CheckpointCheck
         return report;
     }
 
-    private static void CheckRoot(IDiskFile file, Superblock superblock, TableNode root, CheckpointCheckReport report, RootPageCheck isRoot)
+    private static void CheckRoot(
+        IDiskFile file,
+        Superblock superblock,
+        TableNode root,
+        CheckpointCheckReport report,
+        RootPageCheck isRoot
+    )
     {
         byte[] page = new byte[PageStore.PageSize];
         TableNode? leaf = root.Child(0)?.Child(0);
         bool exists = leaf is not null && !leaf[(int)PageNumber.Root.Value].IsEmpty;
         // the page is corrupt, which has already been reported
-        if (exists && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0) return;
-        if (exists && isRoot(page, superblock.Info)) return;
-        report.Add(new CheckpointCorruption(superblock.Info.Index.Value, PageNumber.Root, "the state does not match the superblock"));
+        if (exists && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0)
+            return;
+        if (exists && isRoot(page, superblock.Info))
+            return;
+        report.Add(
+            new CheckpointCorruption(superblock.Info.Index.Value, PageNumber.Root, "the state does not match the superblock")
+        );
     }
 
     private static void CheckPages(
@@ -62,7 +74,8 @@ public static class CheckpointCheck
         Superblock superblock,
         TableNode root,
         CheckpointCheckReport report,
-        Action<string> progress)
+        Action<string> progress
+    )
     {
         byte[] buffer = PageRun.NewBuffer();
         foreach ((TableNode leaf, uint firstPage) in root.Leaves())
@@ -70,12 +83,14 @@ public static class CheckpointCheck
             foreach ((int intact, int? corrupt) in PageRun.ReadAll(file, leaf, buffer))
             {
                 report.PagesRead += intact;
-                if (corrupt is not { } index) continue;
+                if (corrupt is not { } index)
+                    continue;
                 report.PagesRead++;
                 report.Add(CheckpointCorruption.ForPage(superblock.Info.Index.Value, firstPage + (uint)index, leaf[index]));
             }
 
-            if (firstPage % (1 << 16) == 0 && firstPage > 0) progress($"page {firstPage}");
+            if (firstPage % (1 << 16) == 0 && firstPage > 0)
+                progress($"page {firstPage}");
         }
     }
 }

@@ -40,6 +40,7 @@ public sealed class CheckpointCheckReport
     internal void Add(CheckpointCorruption corruption)
     {
         CorruptionCount++;
-        if (_corruptions.Count < MaxListed) _corruptions.Add(corruption);
+        if (_corruptions.Count < MaxListed)
+            _corruptions.Add(corruption);
     }
 }

@@ -1,7 +1,8 @@
 namespace RaftQueue.Pages;
 
 /// <summary>Thrown if a checkpoint is corrupt. The missing data must be fetched from a peer.</summary>
-public sealed class CheckpointCorruptedException(string path, CheckpointCorruption corruption) : Exception($"'{path}': {corruption}")
+public sealed class CheckpointCorruptedException(string path, CheckpointCorruption corruption)
+    : Exception($"'{path}': {corruption}")
 {
     /// <summary>The kind and location of the corruption.</summary>
     public CheckpointCorruption Corruption { get; } = corruption;

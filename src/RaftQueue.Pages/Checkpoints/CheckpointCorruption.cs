@@ -2,7 +2,8 @@ namespace RaftQueue.Pages;
 
 /// <summary>
 /// Describes one corruption in a checkpoint file. <see cref="CheckpointIndex"/> is the log index of the affected checkpoint, or
-/// null if it is unknown. <see cref="Page"/> is null for a superblock or table node, which <see cref="Description"/> then identifies.
+/// null if it is unknown. <see cref="Page"/> is null for a superblock or table node, which <see cref="Description"/> then
+/// identifies.
 /// </summary>
 public sealed record CheckpointCorruption(long? CheckpointIndex, PageNumber? Page, string Description)
 {

@@ -11,6 +11,7 @@ public sealed partial class CheckpointFile
     private bool _servesSalvaged;
     private bool _installing;
     private readonly FetchMarker _marker;
+
     // the size of the checkpoint that is or was being fetched, until its leftover pages are discarded
     private long _fetchingPages;
 
@@ -24,14 +25,22 @@ public sealed partial class CheckpointFile
     /// </param>
     public CheckpointInstaller BeginInstall(bool verifyOwn)
     {
-        if (!_marker.Exists) _marker.Set(0);
+        if (!_marker.Exists)
+            _marker.Set(0);
         lock (_lock)
         {
             Invariant.That(!_disposed && !_writing, "only one checkpoint is written at a time");
-            if (_newest is null) KeepSalvaged();
+            if (_newest is null)
+                KeepSalvaged();
             LocalPages own = _newest is { Superblock: var newest }
                 ? new LocalPages(_file, newest.Root, _newestTable, newest.Pages, verifyOwn)
-                : new LocalPages(_file, _salvaged?.Superblock.Root ?? default, _salvagedTable, _salvaged?.Superblock.Pages ?? 0, verify: true);
+                : new LocalPages(
+                    _file,
+                    _salvaged?.Superblock.Root ?? default,
+                    _salvagedTable,
+                    _salvaged?.Superblock.Pages ?? 0,
+                    verify: true
+                );
             _writing = _installing = true;
             SetWritingPages(0);
             return new CheckpointInstaller(this, own, new LeftoverPages(_file, Slots), NewWriter());
@@ -108,11 +117,13 @@ public sealed partial class CheckpointFile
     {
         lock (_lock)
         {
-            if (pages == _fetchingPages) return;
+            if (pages == _fetchingPages)
+                return;
             _fetchingPages = pages;
         }
 
-        if (_marker.Exists) _marker.Set(pages);
+        if (_marker.Exists)
+            _marker.Set(pages);
     }
 
     /// <summary>
@@ -123,17 +134,21 @@ public sealed partial class CheckpointFile
     private void HoldLeftovers()
     {
         bool isMarked = _marker.TryRead(out _fetchingPages, out SlotMap groups);
-        if (_newest is null) Slots.HoldFree(null);
-        else if (isMarked) Slots.HoldFree(groups);
+        if (_newest is null)
+            Slots.HoldFree(null);
+        else if (isMarked)
+            Slots.HoldFree(groups);
     }
 
     /// <summary>Releases the leftovers of a transfer because the space is needed. Returns false if there are none.</summary>
     private bool ReleaseLeftovers()
     {
-        if (!Slots.ReleaseLeftovers()) return false;
+        if (!Slots.ReleaseLeftovers())
+            return false;
         lock (_lock)
         {
-            if (!_writing) _fetchingPages = 0;
+            if (!_writing)
+                _fetchingPages = 0;
         }
 
         return true;
@@ -145,7 +160,8 @@ public sealed partial class CheckpointFile
     private void DiscardLeftovers()
     {
         ReleaseLeftovers();
-        lock (_lock) _fetchingPages = 0;
+        lock (_lock)
+            _fetchingPages = 0;
         _marker.Delete();
     }
 
@@ -158,14 +174,16 @@ public sealed partial class CheckpointFile
     {
         _file.WriteAt((long)place * PageStore.PageSize, superblock.Encode());
         Slots.SyncFile();
-        if (!erasesOther) return;
+        if (!erasesOther)
+            return;
         _file.WriteAt((1L - place) * PageStore.PageSize, new byte[PageStore.PageSize]);
         Slots.SyncFile();
     }
 
     private void KeepSalvaged()
     {
-        if (_salvaged is null) Salvage();
+        if (_salvaged is null)
+            Salvage();
         FreeUnreferencedSlots(); // protects the salvaged slots from reuse
     }
 
@@ -174,7 +192,8 @@ public sealed partial class CheckpointFile
         foreach ((Superblock superblock, int place) in Superblock.ReadAll(_file, _ => { }))
         {
             (TableNode? root, SlotMap map) = TableReader.Read(_file, superblock, _ => { });
-            if (root is null) continue;
+            if (root is null)
+                continue;
             _salvaged = new CheckpointState(superblock, place, map);
             _salvagedTable = root;
             return;

@@ -8,6 +8,7 @@ public sealed partial class CheckpointFile
 {
     private long _agreed = long.MaxValue;
     private volatile bool _mustAbortWrite;
+
     // no longer retained, but the store reads through its table until it switches to the new one
     private CheckpointState? _replaced;
 
@@ -29,7 +30,8 @@ public sealed partial class CheckpointFile
     {
         while (_newest is { } dropped && dropped.Superblock.Info.Index > index)
         {
-            if (index > LogIndex.Zero && (_older is null || TryReadState(_older.Superblock, _older.Place) is null)) return;
+            if (index > LogIndex.Zero && (_older is null || TryReadState(_older.Superblock, _older.Place) is null))
+                return;
             FallBack();
             _file.WriteAt((long)dropped.Place * PageStore.PageSize, new byte[PageStore.PageSize]);
             Slots.SyncFile();
@@ -41,7 +43,8 @@ public sealed partial class CheckpointFile
     /// </summary>
     private CheckpointState? CheckpointToRetain()
     {
-        if (IsAgreed(_newest)) return _newest;
+        if (IsAgreed(_newest))
+            return _newest;
         return IsAgreed(_older) ? _older : null;
     }
 
@@ -66,7 +69,8 @@ public sealed partial class CheckpointFile
     {
         lock (_lock)
         {
-            if (_replaced is null || _readFromOlder) return false;
+            if (_replaced is null || _readFromOlder)
+                return false;
             _replaced = null;
         }
 

@@ -31,7 +31,8 @@ public sealed partial class CheckpointFile
             lock (_lock)
             {
                 long largest = Math.Max(_writing ? _writingSlots : 0, WithTable(Math.Max(Slots.LargestStore, _fetchingPages)));
-                foreach (CheckpointState state in Kept()) largest = Math.Max(largest, state.Slots);
+                foreach (CheckpointState state in Kept())
+                    largest = Math.Max(largest, state.Slots);
                 return Superblock.SlotCount + (Copies * largest);
             }
         }
@@ -58,7 +59,9 @@ public sealed partial class CheckpointFile
         get
         {
             long neededSlots = ((BoundSlots - Superblock.SlotCount) / Copies) - Slots.FreeSlots;
-            return Options.LogReserveBytes + (Math.Max(0, neededSlots) * PageStore.PageSize) - _disk.FreeBytes(DirectoryOf(_path));
+            return Options.LogReserveBytes
+                + (Math.Max(0, neededSlots) * PageStore.PageSize)
+                - _disk.FreeBytes(DirectoryOf(_path));
         }
     }
 
@@ -102,9 +105,11 @@ public sealed partial class CheckpointFile
     /// </summary>
     internal uint? TruncationTarget(long live)
     {
-        if (Slots.Slots > (Copies * live) + (SparseExtents * ExtentSlots)) return (uint)((Copies * live) + ExtentSlots);
+        if (Slots.Slots > (Copies * live) + (SparseExtents * ExtentSlots))
+            return (uint)((Copies * live) + ExtentSlots);
         long missing = MissingBytes / PageStore.PageSize;
-        if (missing <= 0) return null;
+        if (missing <= 0)
+            return null;
         long needed = Slots.Slots - Slots.FreeSlots + SlotsKeptFree;
         long end = Math.Max(needed, Slots.Slots - missing);
         return end + (SparseExtents * ExtentSlots) <= Slots.Slots ? (uint)end : null;
@@ -130,13 +135,15 @@ public sealed partial class CheckpointFile
     /// </summary>
     internal bool TryReclaimSpace()
     {
-        if (ReleaseReplaced() || ReleaseLeftovers() || TryRevokeReaders(includeOlder: false)) return true;
+        if (ReleaseReplaced() || ReleaseLeftovers() || TryRevokeReaders(includeOlder: false))
+            return true;
         lock (_superblocks)
         {
             CheckpointState? older;
             lock (_lock)
             {
-                if (!_writing || _newest is null || _older is null || _disposed || _readFromOlder) return false;
+                if (!_writing || _newest is null || _older is null || _disposed || _readFromOlder)
+                    return false;
                 if (NeedsOlder)
                 {
                     _mustAbortWrite = true;
@@ -149,7 +156,8 @@ public sealed partial class CheckpointFile
             // Erase the superblock durably before any of its checkpoint's slots can be overwritten.
             _file.WriteAt((long)older.Place * PageStore.PageSize, new byte[PageStore.PageSize]);
             Slots.SyncFile();
-            lock (_lock) _older = null;
+            lock (_lock)
+                _older = null;
         }
 
         TryRevokeReaders(includeOlder: true);
@@ -160,7 +168,8 @@ public sealed partial class CheckpointFile
     /// <summary>Records the size of the state being written or installed, which counts toward the bound from now on.</summary>
     internal void SetWritingPages(long pages)
     {
-        lock (_lock) _writingSlots = WithTable(pages);
+        lock (_lock)
+            _writingSlots = WithTable(pages);
     }
 
     /// <summary>
@@ -171,14 +180,18 @@ public sealed partial class CheckpointFile
     private bool TryRevokeReaders(bool includeOlder)
     {
         List<CheckpointReader> revoked;
-        lock (_lock) revoked = [.. _readers.Where(reader => reader.State != _newest && (includeOlder || reader.State != _older))];
-        if (revoked.Count == 0) return false;
+        lock (_lock)
+            revoked = [.. _readers.Where(reader => reader.State != _newest && (includeOlder || reader.State != _older))];
+        if (revoked.Count == 0)
+            return false;
 
         // A reader's slots stay protected until it is revoked, because it reads and repairs them.
-        foreach (CheckpointReader reader in revoked) reader.Revoke();
+        foreach (CheckpointReader reader in revoked)
+            reader.Revoke();
         lock (_lock)
         {
-            foreach (CheckpointReader reader in revoked) _readers.Remove(reader);
+            foreach (CheckpointReader reader in revoked)
+                _readers.Remove(reader);
         }
 
         FreeUnreferencedSlots();
@@ -187,9 +200,13 @@ public sealed partial class CheckpointFile
 
     private IEnumerable<CheckpointState> Kept()
     {
-        if (_salvaged is not null) yield return _salvaged;
-        if (_newest is not null) yield return _newest;
-        if (_older is not null) yield return _older;
-        if (_replaced is not null) yield return _replaced;
+        if (_salvaged is not null)
+            yield return _salvaged;
+        if (_newest is not null)
+            yield return _newest;
+        if (_older is not null)
+            yield return _older;
+        if (_replaced is not null)
+            yield return _replaced;
     }
 }

@@ -29,8 +29,14 @@ public sealed partial class CheckpointFile : IDisposable
 
     private CheckpointFile(IDisk disk, string path, IDiskFile file, CheckpointOptions options)
     {
-        Invariant.That(options.ExtentBytes > 0 && options.ExtentBytes % PageStore.PageSize == 0, "ExtentBytes is a positive multiple of the slot size");
-        Invariant.That(options.SliceBytes > 0 && options.SliceBytes % PageStore.PageSize == 0, "SliceBytes is a positive multiple of the slot size");
+        Invariant.That(
+            options.ExtentBytes > 0 && options.ExtentBytes % PageStore.PageSize == 0,
+            "ExtentBytes is a positive multiple of the slot size"
+        );
+        Invariant.That(
+            options.SliceBytes > 0 && options.SliceBytes % PageStore.PageSize == 0,
+            "SliceBytes is a positive multiple of the slot size"
+        );
         _disk = disk;
         _path = path;
         _file = file;
@@ -77,7 +83,10 @@ public sealed partial class CheckpointFile : IDisposable
     /// Whether the checkpoint loop should call <see cref="Maintain"/>. Otherwise the apply loop, which writes evicted pages,
     /// eventually has to sync and grow the file itself.
     /// </summary>
-    public bool NeedsMaintenance => Slots.UnsyncedBytes >= Options.SyncBytes / 2 || Slots.FreeSlots < Math.Max(LowSlots, Volatile.Read(ref _growsBelow)) || IsLowOnSpace;
+    public bool NeedsMaintenance =>
+        Slots.UnsyncedBytes >= Options.SyncBytes / 2
+        || Slots.FreeSlots < Math.Max(LowSlots, Volatile.Read(ref _growsBelow))
+        || IsLowOnSpace;
 
     internal CheckpointOptions Options { get; }
 
@@ -90,8 +99,8 @@ public sealed partial class CheckpointFile : IDisposable
 
     /// <summary>
     /// Opens or creates the file, and reads both superblocks and their tables. A checkpoint with a corrupt superblock or table is
-    /// skipped and reported in <see cref="Corruptions"/>. Afterwards <see cref="Newest"/> is durable, even if the process that wrote
-    /// it crashed before its fsync.
+    /// skipped and reported in <see cref="Corruptions"/>. Afterwards <see cref="Newest"/> is durable, even if the process that
+    /// wrote it crashed before its fsync.
     /// </summary>
     public static CheckpointFile OpenOrCreate(IDisk disk, string path, CheckpointOptions options)
     {
@@ -117,8 +126,8 @@ public sealed partial class CheckpointFile : IDisposable
 
     /// <summary>
     /// Reads every page of the newest checkpoint. If a page is corrupt, the checkpoint is dropped and reported in
-    /// <see cref="Corruptions"/>, and the older one is verified instead. A checkpoint must exist, and nothing may have been loaded
-    /// yet.
+    /// <see cref="Corruptions"/>, and the older one is verified instead. A checkpoint must exist, and nothing may have been
+    /// loaded yet.
     /// </summary>
     /// <exception cref="CheckpointCorruptedException">
     /// No checkpoint is intact. The exception names the first corrupt page.
@@ -129,7 +138,8 @@ public sealed partial class CheckpointFile : IDisposable
         CheckpointCorruptedException? first = null;
         while (_newest is { } state)
         {
-            if (PageRun.FindCorruption(_file, state.Superblock.Info, _newestTable!) is not { } corruption) return;
+            if (PageRun.FindCorruption(_file, state.Superblock.Info, _newestTable!) is not { } corruption)
+                return;
             first ??= new CheckpointCorruptedException(_path, corruption);
             _corruptions.Add(corruption);
             FallBack();
@@ -154,21 +164,22 @@ public sealed partial class CheckpointFile : IDisposable
     private bool TryMaintain()
     {
         ReleaseReplaced();
-        if (Slots.UnsyncedBytes >= Options.SyncBytes / 2) Slots.Sync();
+        if (Slots.UnsyncedBytes >= Options.SyncBytes / 2)
+            Slots.Sync();
         while (Slots.FreeSlots < LowSlots)
         {
             if (!MayPreallocate)
             {
-                if (TryReclaimSpace()) continue;
+                if (TryReclaimSpace())
+                    continue;
                 break;
             }
 
-            if (!Slots.TryGrow(Slots.Slots)) return false;
+            if (!Slots.TryGrow(Slots.Slots))
+                return false;
         }
 
-        while (TryPreallocateExtent())
-        {
-        }
+        while (TryPreallocateExtent()) { }
 
         return true;
     }
@@ -202,7 +213,13 @@ public sealed partial class CheckpointFile : IDisposable
         }
 
         Slots.ReserveForWriter(frozen.PagesToWrite + TableNodesFor(frozen));
-        return new CheckpointWriter(this, frozen, NewWriter(), newest?.Map.Clone() ?? new SlotMap(), newest?.Superblock.Root ?? default);
+        return new CheckpointWriter(
+            this,
+            frozen,
+            NewWriter(),
+            newest?.Map.Clone() ?? new SlotMap(),
+            newest?.Superblock.Root ?? default
+        );
     }
 
     /// <summary>
@@ -212,7 +229,8 @@ public sealed partial class CheckpointFile : IDisposable
     /// </summary>
     public bool Preallocate()
     {
-        lock (_lock) Invariant.That(!_disposed && !_writing, "space is preallocated only between checkpoints");
+        lock (_lock)
+            Invariant.That(!_disposed && !_writing, "space is preallocated only between checkpoints");
         HasReserve();
         return TryPreallocateExtent();
     }
@@ -223,15 +241,15 @@ public sealed partial class CheckpointFile : IDisposable
     /// </summary>
     public bool Trim()
     {
-        lock (_lock) Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
+        lock (_lock)
+            Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
         ReleaseReplaced();
         // After a purge, readers must not keep the large old state alive for long.
-        while (Slots.Slots > SoftBoundSlots && TryReclaimSpace())
-        {
-        }
+        while (Slots.Slots > SoftBoundSlots && TryReclaimSpace()) { }
 
         // If pages are evicted continuously, released space would soon be allocated again.
-        if (Slots.Evicts && Slots.Slots <= RunGrowthLimit && MissingBytes <= 0) return false;
+        if (Slots.Evicts && Slots.Slots <= RunGrowthLimit && MissingBytes <= 0)
+            return false;
         return Slots.Trim(SlotsKeptFree);
     }
 
@@ -249,8 +267,10 @@ public sealed partial class CheckpointFile : IDisposable
     {
         lock (_lock)
         {
-            (CheckpointState? state, TableNode? table) = _servesSalvaged && _newest is null ? (_salvaged, _salvagedTable) : (_newest, _newestTable);
-            if (_disposed || state is null) return null;
+            (CheckpointState? state, TableNode? table) =
+                _servesSalvaged && _newest is null ? (_salvaged, _salvagedTable) : (_newest, _newestTable);
+            if (_disposed || state is null)
+                return null;
             var reader = new CheckpointReader(this, state, table!);
             _readers.Add(reader);
             return reader;
@@ -262,7 +282,8 @@ public sealed partial class CheckpointFile : IDisposable
     {
         lock (_lock)
         {
-            if (_disposed) return;
+            if (_disposed)
+                return;
             _disposed = true;
             CloseWhenUnused();
         }
@@ -304,7 +325,8 @@ public sealed partial class CheckpointFile : IDisposable
     {
         lock (_lock)
         {
-            if (!_writing) return;
+            if (!_writing)
+                return;
             _writing = _installing = false;
             Slots.EndCheckpoint(KeptMaps(), committed: null);
         }
@@ -343,7 +365,8 @@ public sealed partial class CheckpointFile : IDisposable
     internal void ReadPage(TableEntry place, uint page, Span<byte> destination)
     {
         int read = _file.ReadAt((long)place.Slot * PageStore.PageSize, destination);
-        if (read == PageStore.PageSize && PageRun.Matches(place, destination)) return;
+        if (read == PageStore.PageSize && PageRun.Matches(place, destination))
+            return;
         throw new CheckpointCorruptedException(_path, CheckpointCorruption.ForPage(Newest?.Index.Value, page, place));
     }
 
@@ -380,7 +403,8 @@ public sealed partial class CheckpointFile : IDisposable
 
     private void CloseWhenUnused()
     {
-        if (_disposed && _readers.Count == 0 && _stores == 0) _file.Dispose();
+        if (_disposed && _readers.Count == 0 && _stores == 0)
+            _file.Dispose();
     }
 
     /// <summary>
@@ -389,7 +413,8 @@ public sealed partial class CheckpointFile : IDisposable
     /// </summary>
     private void FreeUnreferencedSlots()
     {
-        lock (_lock) Slots.SetKept(KeptMaps());
+        lock (_lock)
+            Slots.SetKept(KeptMaps());
         Slots.Sweep();
     }
 
@@ -397,25 +422,32 @@ public sealed partial class CheckpointFile : IDisposable
 
     private IEnumerable<CheckpointState> Protected()
     {
-        foreach (CheckpointState state in Kept()) yield return state;
-        foreach (CheckpointReader reader in _readers) yield return reader.State;
+        foreach (CheckpointState state in Kept())
+            yield return state;
+        foreach (CheckpointReader reader in _readers)
+            yield return reader.State;
     }
 
     private T Locked<T>(Func<CheckpointFile, T> read)
     {
-        lock (_lock) return read(this);
+        lock (_lock)
+            return read(this);
     }
 
     private void ReadStates()
     {
         List<(Superblock Superblock, int Place)> found = Superblock.ReadAll(_file, _corruptions.Add);
-        if (found is [var newest, ..]) _lastSequence = newest.Superblock.Sequence;
+        if (found is [var newest, ..])
+            _lastSequence = newest.Superblock.Sequence;
         ListedAtOpen = [.. found.Select(state => state.Superblock.Info)];
         foreach ((Superblock superblock, int place) in found)
         {
-            if (TryReadState(superblock, place) is not { } read) continue;
-            if (_newest is null) (_newest, _newestTable) = read;
-            else _older = read.State;
+            if (TryReadState(superblock, place) is not { } read)
+                continue;
+            if (_newest is null)
+                (_newest, _newestTable) = read;
+            else
+                _older = read.State;
         }
 
         FreeUnreferencedSlots();
@@ -439,7 +471,8 @@ public sealed partial class CheckpointFile : IDisposable
     // and synced again.
     private void MakeDurable()
     {
-        if (_newest is null) return;
+        if (_newest is null)
+            return;
         _file.WriteAt((long)_newest.Place * PageStore.PageSize, _newest.Superblock.Encode());
         Slots.SyncFile();
     }
@@ -453,7 +486,8 @@ public sealed partial class CheckpointFile : IDisposable
                 superblock,
                 corruption => throw new CheckpointCorruptedException(_path, corruption),
                 _newest?.Superblock.Root ?? default,
-                _newestTable);
+                _newestTable
+            );
             return (new CheckpointState(superblock, place, map), root!);
         }
         catch (CheckpointCorruptedException corrupted)

@@ -20,8 +20,9 @@ public sealed partial class CheckpointInstaller
         if (_steps is null)
         {
             Invariant.That(HasAll, "all pages have been fetched before the table is written");
-            IEnumerable<bool> steps = Assemble(
-                TableNode.RootLevel, 0, _rootHash, (_own.RootEntry, _own.Root), (entry, root) => (_rootEntry, _root) = (entry, root));
+            IEnumerable<bool> steps = Assemble(TableNode.RootLevel, 0, _rootHash, (_own.RootEntry, _own.Root), (entry, root) =>
+                (_rootEntry, _root) = (entry, root)
+            );
             _steps = steps.GetEnumerator();
         }
 
@@ -31,14 +32,16 @@ public sealed partial class CheckpointInstaller
             return true;
         }
 
-        if (Outcome != CheckpointOutcome.Writing) return false;
+        if (Outcome != CheckpointOutcome.Writing)
+            return false;
         if (_pagesInTable != _pages)
         {
             Outcome = CheckpointOutcome.Damaged;
             return false;
         }
 
-        if (!TryFlush()) return false;
+        if (!TryFlush())
+            return false;
         _file.Sync();
         Outcome = CheckpointOutcome.Ready;
         return false;
@@ -70,7 +73,8 @@ public sealed partial class CheckpointInstaller
     /// </summary>
     public void Abort()
     {
-        if (Outcome is CheckpointOutcome.Committed or CheckpointOutcome.Aborted) return;
+        if (Outcome is CheckpointOutcome.Committed or CheckpointOutcome.Aborted)
+            return;
         Outcome = CheckpointOutcome.Aborted;
         _file.InstallerEnded();
     }
@@ -97,8 +101,10 @@ public sealed partial class CheckpointInstaller
     /// </summary>
     private bool TryDiscardFetched(uint page)
     {
-        if (_fetched.Remove(page) is not { IsEmpty: false } old) return true;
-        if (!TryFlush()) return false;
+        if (_fetched.Remove(page) is not { IsEmpty: false } old)
+            return true;
+        if (!TryFlush())
+            return false;
 
         _file.Slots.Release(null, old.Slot, SlotUse.Checkpoint);
         return true;
@@ -106,14 +112,17 @@ public sealed partial class CheckpointInstaller
 
     private void SyncWhenDue()
     {
-        if (_file.Slots.UnsyncedBytes < _file.Options.SyncBytes - _file.Options.SliceBytes) return;
-        if (TryFlush()) _file.Sync();
+        if (_file.Slots.UnsyncedBytes < _file.Options.SyncBytes - _file.Options.SliceBytes)
+            return;
+        if (TryFlush())
+            _file.Sync();
     }
 
     /// <summary>Writes all buffered blocks to the file. If the disk is full, sets the outcome and returns false.</summary>
     private bool TryFlush()
     {
-        if (_out.TryFlush()) return true;
+        if (_out.TryFlush())
+            return true;
         Outcome = CheckpointOutcome.DiskFull;
         return false;
     }
@@ -123,11 +132,17 @@ public sealed partial class CheckpointInstaller
     /// identical, and otherwise a new node built from its children. Yields once per leaf.
     /// </summary>
     private IEnumerable<bool> Assemble(
-        int level, uint number, ulong hash, (TableEntry Entry, TableNode? Node) own, Action<TableEntry, TableNode> attach)
+        int level,
+        uint number,
+        ulong hash,
+        (TableEntry Entry, TableNode? Node) own,
+        Action<TableEntry, TableNode> attach
+    )
     {
         if (own.Node is not null && IsHeld(own.Entry, hash))
         {
-            foreach (bool step in Keep(own.Entry, own.Node)) yield return step;
+            foreach (bool step in Keep(own.Entry, own.Node))
+                yield return step;
             attach(own.Entry, own.Node);
             yield break;
         }
@@ -144,12 +159,19 @@ public sealed partial class CheckpointInstaller
         TableNode node = TableNode.Empty(level);
         for (int i = 0; i < TableNode.FanOut; i++)
         {
-            if (remote[i] == 0) continue;
+            if (remote[i] == 0)
+                continue;
             int index = i;
             (TableEntry, TableNode?) ownChild = (own.Node?[i] ?? default, own.Node?.Child(i));
             IEnumerable<bool> steps = Assemble(
-                level - 1, (number * TableNode.FanOut) + (uint)i, remote[i], ownChild, (entry, child) => node.Set(index, entry, child));
-            foreach (bool step in steps) yield return step;
+                level - 1,
+                (number * TableNode.FanOut) + (uint)i,
+                remote[i],
+                ownChild,
+                (entry, child) => node.Set(index, entry, child)
+            );
+            foreach (bool step in steps)
+                yield return step;
         }
 
         attach(Put(node), node);
@@ -161,7 +183,8 @@ public sealed partial class CheckpointInstaller
         TableNode leaf = TableNode.Empty(0);
         for (int i = 0; i < TableNode.FanOut; i++)
         {
-            if (remote[i] == 0) continue;
+            if (remote[i] == 0)
+                continue;
             TableEntry ownEntry = own?[i] ?? default;
             TableEntry entry = IsHeld(ownEntry, remote[i]) ? ownEntry : _fetched[(number * TableNode.FanOut) + (uint)i];
             Invariant.That(IsHeld(entry, remote[i]), "every page is available when the table is written");
@@ -181,7 +204,8 @@ public sealed partial class CheckpointInstaller
         {
             if (node.Child(i) is { } child)
             {
-                foreach (bool step in Keep(node[i], child)) yield return step;
+                foreach (bool step in Keep(node[i], child))
+                    yield return step;
                 continue;
             }
 
@@ -189,13 +213,15 @@ public sealed partial class CheckpointInstaller
             _pagesInTable++;
         }
 
-        if (node.Level == 0) yield return true;
+        if (node.Level == 0)
+            yield return true;
     }
 
     /// <summary>Writes a node and returns its entry. A full disk ends the installation.</summary>
     private TableEntry Put(TableNode node)
     {
-        if (!TryPut(node.Bytes, out uint slot)) return default;
+        if (!TryPut(node.Bytes, out uint slot))
+            return default;
         Use(slot);
         return new TableEntry(slot, node.Crc(), node.Hash());
     }

@@ -53,7 +53,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     public bool IsVerifyingOwn => !_own.IsVerified;
 
     /// <summary>The progress of the current phase of <see cref="VerifyNext"/>, as pages to read and pages read.</summary>
-    public (long Needed, long Done) Verified => IsVerifyingOwn ? (_own.PagesToVerify, _own.PagesVerified) : (_leftovers.SlotsHeld, _leftovers.SlotsRead);
+    public (long Needed, long Done) Verified =>
+        IsVerifyingOwn ? (_own.PagesToVerify, _own.PagesVerified) : (_leftovers.SlotsHeld, _leftovers.SlotsRead);
 
     /// <summary>The number of local pages that <see cref="VerifyNext"/> found to be corrupt.</summary>
     public int CorruptPages => _own.CorruptPages;
@@ -63,7 +64,8 @@ public sealed partial class CheckpointInstaller : IDisposable
 
     /// <summary>Whether all needed pages and nodes have been fetched (see <see cref="AssembleNext"/>).</summary>
     public bool HasAll =>
-        Info is not null && Outcome == CheckpointOutcome.Writing
+        Info is not null
+        && Outcome == CheckpointOutcome.Writing
         && _wantedNodes.Count + _requestedNodes.Count + _wanted.Count + _requested.Count == 0;
 
     /// <summary>
@@ -73,7 +75,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     public bool VerifyNext()
     {
         Invariant.That(Info is null, "local pages are verified before they are compared");
-        if (_own.VerifyNext()) return true;
+        if (_own.VerifyNext())
+            return true;
         bool isMore = _leftovers.FindNext();
         SyncWhenDue();
         return isMore;
@@ -85,7 +88,10 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// <param name="pages">Its number of pages.</param>
     public void SetTarget(CheckpointInfo info, ulong rootHash, long pages)
     {
-        Invariant.That(Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null, "the target changes only before the table is assembled");
+        Invariant.That(
+            Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null,
+            "the target changes only before the table is assembled"
+        );
         Invariant.That(!_own.VerifyNext(), "local pages are verified before they are compared");
         Outcome = CheckpointOutcome.Writing;
         Info = info;
@@ -105,7 +111,8 @@ public sealed partial class CheckpointInstaller : IDisposable
 
         _file.SetWritingPages(pages + _fetched.Count);
         _file.SetFetchingPages(pages);
-        if (_own.RootEntry.IsEmpty || _own.RootEntry.Hash != rootHash) Visit(PageName.Root(rootHash), _own.Root);
+        if (_own.RootEntry.IsEmpty || _own.RootEntry.Hash != rootHash)
+            Visit(PageName.Root(rootHash), _own.Root);
     }
 
     /// <summary>
@@ -115,7 +122,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     public int TakeWanted(Span<PageName> into)
     {
         int count = 0;
-        if (Outcome != CheckpointOutcome.Writing) return 0;
+        if (Outcome != CheckpointOutcome.Writing)
+            return 0;
         while (count < into.Length && _wantedNodes.TryDequeue(out PageName name))
         {
             _requestedNodes[(name.Level, name.Number)] = name.Hash;
@@ -123,9 +131,12 @@ public sealed partial class CheckpointInstaller : IDisposable
         }
 
         // Request no pages until the whole table is known, so that a table with too many pages is detected first.
-        if (count > 0 || _requestedNodes.Count > 0) return count;
-        if (!_isCompared) OnComparisonComplete();
-        if (Outcome != CheckpointOutcome.Writing) return 0;
+        if (count > 0 || _requestedNodes.Count > 0)
+            return count;
+        if (!_isCompared)
+            OnComparisonComplete();
+        if (Outcome != CheckpointOutcome.Writing)
+            return 0;
         while (count < into.Length && _wanted.NextFrom(_cursor) is { } page)
         {
             ulong hash = HashOf(page);
@@ -144,19 +155,25 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// </summary>
     public bool Accept(in PageName name, ReadOnlySpan<byte> content)
     {
-        if (Outcome != CheckpointOutcome.Writing) return true;
-        if (name.Level > 0) return AcceptNode(name, content);
-        if (!_requested.Contains(name.Number) || HashOf(name.Number) != name.Hash) return true;
-        if (content.Length != PageStore.PageSize || PageHash.OfPage(content) != name.Hash) return false;
+        if (Outcome != CheckpointOutcome.Writing)
+            return true;
+        if (name.Level > 0)
+            return AcceptNode(name, content);
+        if (!_requested.Contains(name.Number) || HashOf(name.Number) != name.Hash)
+            return true;
+        if (content.Length != PageStore.PageSize || PageHash.OfPage(content) != name.Hash)
+            return false;
         _bytesFetched += content.Length;
-        if (TryStorePage(name.Number, content, name.Hash)) _requested.Remove(name.Number);
+        if (TryStorePage(name.Number, content, name.Hash))
+            _requested.Remove(name.Number);
         return true;
     }
 
     /// <summary>Writes a page to a free slot. If the disk is full, sets the outcome and returns false.</summary>
     private bool TryStorePage(uint page, ReadOnlySpan<byte> content, ulong hash)
     {
-        if (!TryDiscardFetched(page) || !TryPut(content, out uint slot)) return false;
+        if (!TryDiscardFetched(page) || !TryPut(content, out uint slot))
+            return false;
         _fetched.Set(page, new TableEntry(slot, Crc32C.Compute(content), hash));
         _pagesFetched++;
         return true;
@@ -171,8 +188,10 @@ public sealed partial class CheckpointInstaller : IDisposable
         _isCompared = true;
         for (uint? next = _wanted.NextFrom(0); next is { } page; next = _wanted.NextFrom(page + 1))
         {
-            if (!_leftovers.TryTake(HashOf(page), out TableEntry location)) continue;
-            if (!TryDiscardFetched(page)) return;
+            if (!_leftovers.TryTake(HashOf(page), out TableEntry location))
+                continue;
+            if (!TryDiscardFetched(page))
+                return;
             _file.RecordFetchedSlot(location.Slot);
             _fetched.Set(page, location);
             _wanted.Remove(page);
@@ -184,8 +203,10 @@ public sealed partial class CheckpointInstaller : IDisposable
 
     private bool AcceptNode(in PageName name, ReadOnlySpan<byte> content)
     {
-        if (!_requestedNodes.TryGetValue((name.Level, name.Number), out ulong hash) || hash != name.Hash) return true;
-        if (RemoteNode.Read(name, content) is not { } node) return false;
+        if (!_requestedNodes.TryGetValue((name.Level, name.Number), out ulong hash) || hash != name.Hash)
+            return true;
+        if (RemoteNode.Read(name, content) is not { } node)
+            return false;
         _bytesFetched += content.Length;
         _requestedNodes.Remove((name.Level, name.Number));
         _nodes[(name.Level, name.Number)] = node;
@@ -197,8 +218,10 @@ public sealed partial class CheckpointInstaller : IDisposable
     private void Visit(in PageName name, TableNode? own)
     {
         bool known = _nodes.TryGetValue((name.Level, name.Number), out RemoteNode? node) && node.Hash == name.Hash;
-        if (known) Expand(name, node!, own);
-        else _wantedNodes.Enqueue(name);
+        if (known)
+            Expand(name, node!, own);
+        else
+            _wantedNodes.Enqueue(name);
     }
 
     private void Expand(in PageName name, RemoteNode node, TableNode? own)
@@ -208,13 +231,17 @@ public sealed partial class CheckpointInstaller : IDisposable
             uint child = (name.Number * TableNode.FanOut) + (uint)i;
             if (node[i] == 0)
             {
-                if (name.Level == 1 && child == PageNumber.Root.Value) Outcome = CheckpointOutcome.Damaged;
+                if (name.Level == 1 && child == PageNumber.Root.Value)
+                    Outcome = CheckpointOutcome.Damaged;
                 continue;
             }
 
-            if (own is not null && IsHeld(own[i], node[i])) continue;
-            if (name.Level > 1) Visit(new PageName(name.Level - 1, child, node[i]), own?.Child(i));
-            else WantPage(child, node[i]);
+            if (own is not null && IsHeld(own[i], node[i]))
+                continue;
+            if (name.Level > 1)
+                Visit(new PageName(name.Level - 1, child, node[i]), own?.Child(i));
+            else
+                WantPage(child, node[i]);
         }
     }
 
@@ -226,15 +253,18 @@ public sealed partial class CheckpointInstaller : IDisposable
             return;
         }
 
-        if (page == 0 || _wanted.Count + _requested.Count + _pagesFetched >= _pages) Outcome = CheckpointOutcome.Damaged;
-        else _wanted.Add(page);
+        if (page == 0 || _wanted.Count + _requested.Count + _pagesFetched >= _pages)
+            Outcome = CheckpointOutcome.Damaged;
+        else
+            _wanted.Add(page);
     }
 
     private static bool IsHeld(in TableEntry entry, ulong hash) => !entry.IsEmpty && entry.Hash == hash;
 
     private ulong HashOf(uint page) => _nodes[(1, page / TableNode.FanOut)][(int)(page % TableNode.FanOut)];
 
-    private TableNode? OwnNodeAt(int level, uint number) => level == PageName.RootLevel
-        ? _own.Root
-        : OwnNodeAt(level + 1, number / TableNode.FanOut)?.Child((int)(number % TableNode.FanOut));
+    private TableNode? OwnNodeAt(int level, uint number) =>
+        level == PageName.RootLevel
+            ? _own.Root
+            : OwnNodeAt(level + 1, number / TableNode.FanOut)?.Child((int)(number % TableNode.FanOut));
 }

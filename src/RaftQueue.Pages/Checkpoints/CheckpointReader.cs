@@ -64,7 +64,8 @@ public sealed class CheckpointReader : IDisposable
 
             int used = leaf.NextUsed(index);
             next += (uint)(used - index);
-            if (used < TableNode.FanOut) names[count++] = new PageName(0, next++, leaf[used].Hash);
+            if (used < TableNode.FanOut)
+                names[count++] = new PageName(0, next++, leaf[used].Hash);
         }
 
         return count;
@@ -85,7 +86,8 @@ public sealed class CheckpointReader : IDisposable
             TableNode? leaf = NodeAt(1, name.Number / TableNode.FanOut);
             TableEntry entry = leaf?[(int)(name.Number % TableNode.FanOut)] ?? default;
             bool matches = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
-            if (_revoked || !matches) return false;
+            if (_revoked || !matches)
+                return false;
             // A concurrent read at worst still sees a corrupt page.
             _file.Disk.WriteAt((long)entry.Slot * PageStore.PageSize, content);
             return true;
@@ -114,7 +116,8 @@ public sealed class CheckpointReader : IDisposable
         Invariant.That(!_disposed, "a disposed reader is not used");
         lock (_reading)
         {
-            if (!_revoked) return ReadAll(names, found, contents);
+            if (!_revoked)
+                return ReadAll(names, found, contents);
         }
 
         found[..names.Length].Clear();
@@ -124,12 +127,13 @@ public sealed class CheckpointReader : IDisposable
     private int ReadAll(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents)
     {
         int written = 0;
-        for (int i = 0; i < names.Length;)
+        for (int i = 0; i < names.Length; )
         {
             if (names[i].Level > 0)
             {
                 found[i] = TryReadNode(names[i], contents[written..]);
-                if (found[i]) written += PageName.NodeBytes;
+                if (found[i])
+                    written += PageName.NodeBytes;
                 i++;
                 continue;
             }
@@ -145,12 +149,14 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>Revokes the reader because its slots are about to be reused. Waits for a read in progress.</summary>
     internal void Revoke()
     {
-        lock (_reading) _revoked = true;
+        lock (_reading)
+            _revoked = true;
     }
 
     public void Dispose()
     {
-        if (_disposed) return;
+        if (_disposed)
+            return;
         _disposed = true;
         _file.ReaderClosed(this);
     }
@@ -159,7 +165,8 @@ public sealed class CheckpointReader : IDisposable
     {
         TableNode? node = NodeAt(name.Level, name.Number);
         // A salvaged checkpoint has incomplete nodes, which must not be served.
-        if (node is null || HashAt(name) != name.Hash || node.Hash() != name.Hash) return false;
+        if (node is null || HashAt(name) != name.Hash || node.Hash() != name.Hash)
+            return false;
         RemoteNode.Write(node, content);
         return true;
     }
@@ -172,11 +179,17 @@ public sealed class CheckpointReader : IDisposable
         uint first = names[0].Number;
         TableNode? leaf = NodeAt(1, first / TableNode.FanOut);
         int index = (int)(first % TableNode.FanOut);
-        if (leaf is null || !IsHeld(leaf[index], names[0])) return 1;
+        if (leaf is null || !IsHeld(leaf[index], names[0]))
+            return 1;
         int count = 1;
-        while (count < names.Length && index + count < TableNode.FanOut
-            && names[count].Level == 0 && names[count].Number == first + (uint)count
-            && leaf[index + count].Slot == leaf[index].Slot + (uint)count && IsHeld(leaf[index + count], names[count]))
+        while (
+            count < names.Length
+            && index + count < TableNode.FanOut
+            && names[count].Level == 0
+            && names[count].Number == first + (uint)count
+            && leaf[index + count].Slot == leaf[index].Slot + (uint)count
+            && IsHeld(leaf[index + count], names[count])
+        )
         {
             count++;
         }
@@ -184,9 +197,11 @@ public sealed class CheckpointReader : IDisposable
         int intact = PageRun.Read(_file.Disk, leaf, index, contents[..(count * PageStore.PageSize)]);
         bytes = intact * PageStore.PageSize;
         found[..intact].Fill(true);
-        if (intact == count) return count;
+        if (intact == count)
+            return count;
         found[intact] = false;
-        if (_corruptPages.Count < MaxCorruptPages) _corruptPages.Add(names[intact]);
+        if (_corruptPages.Count < MaxCorruptPages)
+            _corruptPages.Add(names[intact]);
         Corruption ??= CheckpointCorruption.ForPage(Info.Index.Value, first + (uint)intact, leaf[index + intact]);
         return intact + 1;
     }
@@ -201,13 +216,15 @@ public sealed class CheckpointReader : IDisposable
         return ((page / span) + 1) * span;
     }
 
-    private ulong HashAt(in PageName name) => name.Level == PageName.RootLevel
-        ? RootHash
-        : NodeAt(name.Level + 1, name.Number / TableNode.FanOut)?[(int)(name.Number % TableNode.FanOut)].Hash ?? 0;
+    private ulong HashAt(in PageName name) =>
+        name.Level == PageName.RootLevel
+            ? RootHash
+            : NodeAt(name.Level + 1, name.Number / TableNode.FanOut)?[(int)(name.Number % TableNode.FanOut)].Hash ?? 0;
 
-    private TableNode? NodeAt(int level, uint number) => level switch
-    {
-        PageName.RootLevel => number == 0 ? _table : null,
-        _ => NodeAt(level + 1, number / TableNode.FanOut)?.Child((int)(number % TableNode.FanOut)),
-    };
+    private TableNode? NodeAt(int level, uint number) =>
+        level switch
+        {
+            PageName.RootLevel => number == 0 ? _table : null,
+            _ => NodeAt(level + 1, number / TableNode.FanOut)?.Child((int)(number % TableNode.FanOut)),
+        };
 }

@@ -14,10 +14,12 @@ public sealed partial class CheckpointWriter
     private bool MoveSome()
     {
         _leavesToMove ??= PlanMoves();
-        if (_isMoveFinished || !_leavesToMove.TryDequeue(out uint firstPage)) return false;
+        if (_isMoveFinished || !_leavesToMove.TryDequeue(out uint firstPage))
+            return false;
         // A moved page takes two slots until the earlier checkpoints are dropped, so moves must not use the space reserved for
         // changes.
-        if (_file.Slots.FreeSlots <= _file.SlotsKeptFree) return false;
+        if (_file.Slots.FreeSlots <= _file.SlotsKeptFree)
+            return false;
         return TryMove(firstPage);
     }
 
@@ -29,12 +31,14 @@ public sealed partial class CheckpointWriter
         var leaves = new Queue<uint>();
         uint? end = _file.TruncationTarget(_map.Count());
         _file.Slots.PreferBelow(end ?? uint.MaxValue);
-        if (_root is null || end is null) return leaves;
+        if (_root is null || end is null)
+            return leaves;
         _highSlots = end.Value;
         foreach ((TableNode leaf, uint firstPage) in _root.Leaves())
         {
             int middle = (int)(firstPage >> 16);
-            if (UsesHighSlots(_root[middle], _root.Child(middle)![(int)(firstPage >> 8) & 0xFF], leaf)) leaves.Enqueue(firstPage);
+            if (UsesHighSlots(_root[middle], _root.Child(middle)![(int)(firstPage >> 8) & 0xFF], leaf))
+                leaves.Enqueue(firstPage);
         }
 
         return leaves;
@@ -43,7 +47,8 @@ public sealed partial class CheckpointWriter
     private bool UsesHighSlots(TableEntry above, TableEntry own, TableNode leaf)
     {
         bool high = above.Slot >= _highSlots || own.Slot >= _highSlots;
-        for (int i = leaf.NextUsed(0); i < TableNode.FanOut && !high; i = leaf.NextUsed(i + 1)) high = leaf[i].Slot >= _highSlots;
+        for (int i = leaf.NextUsed(0); i < TableNode.FanOut && !high; i = leaf.NextUsed(i + 1))
+            high = leaf[i].Slot >= _highSlots;
         return high;
     }
 
@@ -53,13 +58,16 @@ public sealed partial class CheckpointWriter
     /// </summary>
     private bool TryMove(uint firstPage)
     {
-        if (!TryOpenPath(firstPage)) return false;
+        if (!TryOpenPath(firstPage))
+            return false;
         TableNode leaf = _open[0]!;
         for (int i = leaf.NextUsed(0); i < TableNode.FanOut; i = leaf.NextUsed(i + 1))
         {
             // A changed page must stay in the slot where the evicting store expects it.
-            if (leaf[i].Slot < _highSlots || _frozen.Changed.Contains(firstPage + (uint)i)) continue;
-            if (!_out.TryNext(out uint slot, out Span<byte> block)) return false;
+            if (leaf[i].Slot < _highSlots || _frozen.Changed.Contains(firstPage + (uint)i))
+                continue;
+            if (!_out.TryNext(out uint slot, out Span<byte> block))
+                return false;
             if (slot >= _highSlots)
             {
                 _out.DiscardLast();
@@ -67,7 +75,8 @@ public sealed partial class CheckpointWriter
                 return true;
             }
 
-            if (IsSyncDue) _file.Sync();
+            if (IsSyncDue)
+                _file.Sync();
             if (_file.TryReadPage(leaf[i], block))
             {
                 Replace(leaf, i, leaf[i] with { Slot = slot }, null);

@@ -15,6 +15,7 @@ public sealed partial class CheckpointWriter : IDisposable
     private readonly SlotWriter _out;
     private readonly SlotMap _map;
     private readonly List<(uint Page, TableEntry Place)> _written = []; // the pages written in this slice
+
     // the path of nodes being modified, by level
     private readonly TableNode?[] _open = new TableNode?[TableNode.RootLevel + 1];
     private readonly int[] _openIndex = new int[TableNode.RootLevel + 1]; // each open node's index in its parent
@@ -52,19 +53,25 @@ public sealed partial class CheckpointWriter : IDisposable
     public bool RunOnce()
     {
         Invariant.That(Outcome == CheckpointOutcome.Writing, "only an unfinished checkpoint is written to");
-        if (_file.MustAbortWrite) return EndWithDiskFull();
+        if (_file.MustAbortWrite)
+            return EndWithDiskFull();
         long until = _out.BlocksPut + (_file.Options.SliceBytes / PageStore.PageSize);
         int visited = 0;
         while (_frozen.NextFrom(_next, out bool isFreed) is { } page)
         {
-            if (_out.BlocksPut >= until || ++visited > MaxVisited) return TryEndSlice() || EndWithDiskFull();
-            if (!TryPutPage(page, isFreed)) return EndWithDiskFull();
+            if (_out.BlocksPut >= until || ++visited > MaxVisited)
+                return TryEndSlice() || EndWithDiskFull();
+            if (!TryPutPage(page, isFreed))
+                return EndWithDiskFull();
             _next = page + 1;
         }
 
-        if (_leavesToMove is null && (!TryClose(TableNode.RootLevel) || !TryEndSlice())) return EndWithDiskFull();
-        if (MoveSome()) return TryEndSlice() || EndWithDiskFull();
-        if (!TryClose(TableNode.RootLevel) || !TryEndSlice()) return EndWithDiskFull();
+        if (_leavesToMove is null && (!TryClose(TableNode.RootLevel) || !TryEndSlice()))
+            return EndWithDiskFull();
+        if (MoveSome())
+            return TryEndSlice() || EndWithDiskFull();
+        if (!TryClose(TableNode.RootLevel) || !TryEndSlice())
+            return EndWithDiskFull();
         _file.Sync();
         Outcome = CheckpointOutcome.Ready;
         return false;
@@ -88,15 +95,19 @@ public sealed partial class CheckpointWriter : IDisposable
 
     public void Dispose()
     {
-        if (Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Ready) Abort();
+        if (Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Ready)
+            Abort();
     }
 
     private bool TryPutPage(uint page, bool isFreed)
     {
-        if (!TryOpenPath(page)) return false;
+        if (!TryOpenPath(page))
+            return false;
         TableEntry location = default;
-        if (isFreed) _frozen.Skip(page);
-        else if (!TryStorePage(page, out location)) return false;
+        if (isFreed)
+            _frozen.Skip(page);
+        else if (!TryStorePage(page, out location))
+            return false;
         Replace(_open[0]!, (int)(page % TableNode.FanOut), location, null);
         return true;
     }
@@ -113,7 +124,8 @@ public sealed partial class CheckpointWriter : IDisposable
             return true;
         }
 
-        if (!_out.TryNext(out uint slot, out Span<byte> block)) return false;
+        if (!_out.TryNext(out uint slot, out Span<byte> block))
+            return false;
         if (_frozen.TryCopy(page, block, out location))
         {
             location = new TableEntry(slot, Crc32C.Compute(block), PageHash.OfPage(block));
@@ -133,10 +145,13 @@ public sealed partial class CheckpointWriter : IDisposable
         int leaf = (int)(page >> 8) & 0xFF;
         int middle = (int)(page >> 16);
         bool sameMiddle = _open[1] is not null && _openIndex[1] == middle;
-        if (sameMiddle && _open[0] is not null && _openIndex[0] == leaf) return true;
-        if (!TryClose(sameMiddle ? 0 : 1)) return false;
+        if (sameMiddle && _open[0] is not null && _openIndex[0] == leaf)
+            return true;
+        if (!TryClose(sameMiddle ? 0 : 1))
+            return false;
         _open[2] ??= _root?.Clone() ?? TableNode.Empty(TableNode.RootLevel);
-        if (!sameMiddle) Open(1, middle);
+        if (!sameMiddle)
+            Open(1, middle);
         Open(0, leaf);
         return true;
     }
@@ -154,17 +169,21 @@ public sealed partial class CheckpointWriter : IDisposable
     {
         for (int level = 0; level <= highest; level++)
         {
-            if (_open[level] is not { } node) continue;
+            if (_open[level] is not { } node)
+                continue;
             TableEntry entry = default;
             if (!node.IsEmpty)
             {
-                if (!_out.TryNext(out uint slot, out Span<byte> block, wanted: level + 1)) return false;
+                if (!_out.TryNext(out uint slot, out Span<byte> block, wanted: level + 1))
+                    return false;
                 node.Bytes.CopyTo(block);
                 entry = new TableEntry(slot, node.Crc(), node.Hash());
             }
 
-            if (level == TableNode.RootLevel) ReplaceRoot(entry, node);
-            else Replace(_open[level + 1]!, _openIndex[level], entry, entry.IsEmpty ? null : node);
+            if (level == TableNode.RootLevel)
+                ReplaceRoot(entry, node);
+            else
+                Replace(_open[level + 1]!, _openIndex[level], entry, entry.IsEmpty ? null : node);
             _open[level] = null;
         }
 
@@ -174,14 +193,17 @@ public sealed partial class CheckpointWriter : IDisposable
     private void Replace(TableNode parent, int index, TableEntry entry, TableNode? child)
     {
         TableEntry old = parent[index];
-        if (!old.IsEmpty) _map.Remove(old.Slot);
-        if (!entry.IsEmpty) _map.Add(entry.Slot);
+        if (!old.IsEmpty)
+            _map.Remove(old.Slot);
+        if (!entry.IsEmpty)
+            _map.Add(entry.Slot);
         parent.Set(index, entry, child);
     }
 
     private void ReplaceRoot(TableEntry entry, TableNode root)
     {
-        if (!_rootEntry.IsEmpty) _map.Remove(_rootEntry.Slot);
+        if (!_rootEntry.IsEmpty)
+            _map.Remove(_rootEntry.Slot);
         _map.Add(entry.Slot);
         _rootEntry = entry;
         _root = root;
@@ -190,10 +212,12 @@ public sealed partial class CheckpointWriter : IDisposable
     /// <summary>Flushes the slice to the file, so that its pages may be evicted. Returns false if the disk is full.</summary>
     private bool TryEndSlice()
     {
-        if (!_out.TryFlush()) return false;
+        if (!_out.TryFlush())
+            return false;
         _frozen.Publish(_written);
         _written.Clear();
-        if (IsSyncDue) _file.Sync();
+        if (IsSyncDue)
+            _file.Sync();
         return true;
     }
 

@@ -33,7 +33,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
         {
             pages = 0;
             _exists = disk.FileExists(path);
-            if (_exists) pages = Read();
+            if (_exists)
+                pages = Read();
             groups = _groups.Clone();
             return _exists;
         }
@@ -44,7 +45,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
     {
         get
         {
-            lock (_gate) return _exists;
+            lock (_gate)
+                return _exists;
         }
     }
 
@@ -59,7 +61,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
         BinaryPrimitives.WriteUInt32LittleEndian(content[8..], Crc32C.Compute(content[..8]));
         lock (_gate)
         {
-            if (!TryWrite(0, content, syncs: true) || _exists) return;
+            if (!TryWrite(0, content, syncs: true) || _exists)
+                return;
             disk.SyncDirectory(CheckpointFile.DirectoryOf(path));
             _exists = true;
         }
@@ -71,7 +74,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
         uint group = slot >> 6;
         lock (_gate)
         {
-            if (!_exists || !_groups.Add(group)) return;
+            if (!_exists || !_groups.Add(group))
+                return;
             Span<byte> word = stackalloc byte[sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(word, _groups.WordAt(group >> 6));
             _isUnsynced |= TryWrite(GroupsOffset + ((group >> 6) * sizeof(ulong)), word, syncs: false);
@@ -83,7 +87,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
     {
         lock (_gate)
         {
-            if (!_isUnsynced) return;
+            if (!_isUnsynced)
+                return;
             using IDiskFile file = disk.Open(path, create: false);
             file.DataSync();
             _isUnsynced = false;
@@ -95,7 +100,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
     {
         lock (_gate)
         {
-            if (!_exists) return;
+            if (!_exists)
+                return;
             disk.Delete(path);
             _exists = _isUnsynced = false;
             _groups = new SlotMap();
@@ -106,9 +112,13 @@ internal sealed class FetchMarker(IDisk disk, string path)
     {
         using IDiskFile file = disk.Open(path, create: false);
         byte[] content = new byte[Math.Clamp(file.Length, GroupsOffset, MaxBytes)];
-        if (SlotRead.TryReadAt(file, 0, content) < PagesBytes) return 0;
+        if (SlotRead.TryReadAt(file, 0, content) < PagesBytes)
+            return 0;
         for (int offset = GroupsOffset; offset + sizeof(ulong) <= content.Length; offset += sizeof(ulong))
-            _groups.AddToWord((uint)(offset - GroupsOffset) / sizeof(ulong), BinaryPrimitives.ReadUInt64LittleEndian(content.AsSpan(offset)));
+            _groups.AddToWord(
+                (uint)(offset - GroupsOffset) / sizeof(ulong),
+                BinaryPrimitives.ReadUInt64LittleEndian(content.AsSpan(offset))
+            );
         long pages = BinaryPrimitives.ReadInt64LittleEndian(content);
         bool isIntact = BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(8)) == Crc32C.Compute(content.AsSpan(0, 8));
         return isIntact && pages is >= 0 and < PageStore.MaxPages ? pages : 0;
@@ -120,7 +130,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
         {
             using IDiskFile file = disk.Open(path, create: true);
             file.WriteAt(offset, content);
-            if (syncs) file.DataSync();
+            if (syncs)
+                file.DataSync();
         }
         catch (DiskException full) when (full.IsDiskFull)
         {

@@ -18,9 +18,11 @@ internal sealed class RemoteNode(ulong hash)
     /// </summary>
     public static RemoteNode? Read(in PageName name, ReadOnlySpan<byte> content)
     {
-        if (content.Length != PageName.NodeBytes) return null;
+        if (content.Length != PageName.NodeBytes)
+            return null;
         var node = new RemoteNode(name.Hash);
-        for (int i = 0; i < TableNode.FanOut; i++) node._hashes[i] = BinaryPrimitives.ReadUInt64LittleEndian(content[(i * 8)..]);
+        for (int i = 0; i < TableNode.FanOut; i++)
+            node._hashes[i] = BinaryPrimitives.ReadUInt64LittleEndian(content[(i * 8)..]);
         bool isNamed = PageHash.Of(node._hashes, (ulong)name.Level) == name.Hash;
         return isNamed && node._hashes.AsSpan().IndexOfAnyExcept(0UL) >= 0 ? node : null;
     }
@@ -28,6 +30,7 @@ internal sealed class RemoteNode(ulong hash)
     /// <summary>Encodes a local node in the format that <see cref="Read"/> decodes.</summary>
     public static void Write(TableNode node, Span<byte> content)
     {
-        for (int i = 0; i < TableNode.FanOut; i++) BinaryPrimitives.WriteUInt64LittleEndian(content[(i * 8)..], node[i].Hash);
+        for (int i = 0; i < TableNode.FanOut; i++)
+            BinaryPrimitives.WriteUInt64LittleEndian(content[(i * 8)..], node[i].Hash);
     }
 }

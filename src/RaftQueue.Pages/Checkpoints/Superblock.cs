@@ -69,16 +69,19 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
     /// <summary>Decodes a superblock. Returns null if the magic number, format, checksum or a field is invalid.</summary>
     public static Superblock? TryDecode(ReadOnlySpan<byte> block)
     {
-        if (block.Length != PageStore.PageSize
+        if (
+            block.Length != PageStore.PageSize
             || BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic
             || BinaryPrimitives.ReadUInt32LittleEndian(block[8..]) != Format
-            || BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset]))
+            || BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset])
+        )
         {
             return null;
         }
 
         int membershipLength = BinaryPrimitives.ReadInt32LittleEndian(block[80..]);
-        if (membershipLength is < 0 or > CheckpointInfo.MaxMembershipBytes) return null;
+        if (membershipLength is < 0 or > CheckpointInfo.MaxMembershipBytes)
+            return null;
         var info = new CheckpointInfo
         {
             Shard = new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(block[12..])),
@@ -91,12 +94,14 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
         var root = new TableEntry(
             BinaryPrimitives.ReadUInt32LittleEndian(block[56..]),
             BinaryPrimitives.ReadUInt32LittleEndian(block[60..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(block[64..]));
+            BinaryPrimitives.ReadUInt64LittleEndian(block[64..])
+        );
         return new Superblock(
             info,
             BinaryPrimitives.ReadInt64LittleEndian(block[16..]),
             root,
             BinaryPrimitives.ReadUInt32LittleEndian(block[72..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(block[76..]));
+            BinaryPrimitives.ReadUInt32LittleEndian(block[76..])
+        );
     }
 }

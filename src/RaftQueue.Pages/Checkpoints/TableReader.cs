@@ -25,7 +25,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         Superblock superblock,
         Action<CheckpointCorruption> onCorruption,
         TableEntry twinEntry = default,
-        TableNode? twin = null)
+        TableNode? twin = null
+    )
     {
         var reader = new TableReader(file, superblock, onCorruption);
         TableNode? sameRoot = twinEntry == superblock.Root ? twin : null;
@@ -37,7 +38,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
                 reader.Report(null, $"the table has {reader._pages} pages, but the superblock says {superblock.Pages}");
             }
 
-            if (!reader.StartsWithPageOne(root)) reader.Report(null, "the table has page 0 or lacks page 1");
+            if (!reader.StartsWithPageOne(root))
+                reader.Report(null, "the table has page 0 or lacks page 1");
         }
 
         return (root, reader.Map);
@@ -49,16 +51,22 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     // `twin` is the twin table's node at this position, and `same` is that node if it is identical to this one.
     private TableNode? ReadNode(TableEntry entry, int level, uint firstPage, TableNode? same, TableNode? twin)
     {
-        if (!TakeSlot(entry, level, firstPage)) return null;
+        if (!TakeSlot(entry, level, firstPage))
+            return null;
         TableNode? node = same ?? ReadAndVerify(entry, level, firstPage);
-        if (node is null) return null;
-        if (node.IsEmpty) Report(null, $"{Name(level, firstPage)} in slot {entry.Slot} is empty");
-        if (level > 0) PrefetchChildren(node, twin);
+        if (node is null)
+            return null;
+        if (node.IsEmpty)
+            Report(null, $"{Name(level, firstPage)} in slot {entry.Slot} is empty");
+        if (level > 0)
+            PrefetchChildren(node, twin);
         uint pagesPerChild = 1u << (8 * level);
         for (int i = 0; i < TableNode.FanOut; i++)
         {
-            if (node[i].IsEmpty && node[i] != default) Report(null, $"{Name(level, firstPage)} has a checksum in an empty entry");
-            if (!node[i].IsEmpty && !ReadChild(node, i, firstPage + ((uint)i * pagesPerChild), twin)) node.Set(i, default);
+            if (node[i].IsEmpty && node[i] != default)
+                Report(null, $"{Name(level, firstPage)} has a checksum in an empty entry");
+            if (!node[i].IsEmpty && !ReadChild(node, i, firstPage + ((uint)i * pagesPerChild), twin))
+                node.Set(i, default);
         }
 
         return node;
@@ -81,7 +89,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         byte[] bytes = new byte[PageStore.PageSize];
         int read = SlotRead.TryReadAt(file, (long)entry.Slot * PageStore.PageSize, bytes);
         var node = TableNode.FromBytes(level, bytes);
-        if (read == bytes.Length && node.Crc() == entry.Crc && node.Hash() == entry.Hash) return node;
+        if (read == bytes.Length && node.Crc() == entry.Crc && node.Hash() == entry.Hash)
+            return node;
         Report(null, $"{Name(level, firstPage)} in slot {entry.Slot} has the wrong checksum");
         return null;
     }
@@ -91,7 +100,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableEntry entry = node[index];
         if (node.Level == 0)
         {
-            if (!TakeSlot(entry, -1, firstPage)) return false;
+            if (!TakeSlot(entry, -1, firstPage))
+                return false;
             _pages++;
             return true;
         }
@@ -99,9 +109,11 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableNode? twinChild = twin?.Child(index);
         TableNode? same = twinChild is not null && twin![index] == entry ? twinChild : null;
         TableNode? child = ReadNode(entry, node.Level - 1, firstPage, same, twinChild);
-        if (child is null) return false;
+        if (child is null)
+            return false;
         // A shared node already has its children attached. A newly read node needs them attached, even if they are shared.
-        if (node.Child(index) is null) node.Attach(index, child);
+        if (node.Child(index) is null)
+            node.Attach(index, child);
         return true;
     }
 
@@ -115,7 +127,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
             return false;
         }
 
-        if (Map.Add(entry.Slot)) return true;
+        if (Map.Add(entry.Slot))
+            return true;
         Report(page, $"{what} slot {entry.Slot} is used twice");
         return false;
     }

@@ -33,7 +33,13 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
     /// </summary>
     public bool FindNext()
     {
-        if (_isFull || SlotsHeld == 0 || _found.Count + _sameAs.Count >= MaxPages || !slots.TryTakeLeftovers(ref _next, out uint first, out ulong held)) return false;
+        if (
+            _isFull
+            || SlotsHeld == 0
+            || _found.Count + _sameAs.Count >= MaxPages
+            || !slots.TryTakeLeftovers(ref _next, out uint first, out ulong held)
+        )
+            return false;
         // These slots are now taken, so no other thread writes to them.
         int skip = BitOperations.TrailingZeroCount(held);
         int count = GroupSlots - BitOperations.LeadingZeroCount(held) - skip;
@@ -42,9 +48,12 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
         for (int i = 0; i < read; i++)
         {
             int length = 0;
-            while (i + length < read && (held >> (skip + i + length) & 1) != 0 && IsPage(i + length)) length++;
-            if (length == 0) continue;
-            if (!TryRewrite(first + (uint)(skip + i), blocks.Slice(i * PageStore.PageSize, length * PageStore.PageSize))) break;
+            while (i + length < read && (held >> (skip + i + length) & 1) != 0 && IsPage(i + length))
+                length++;
+            if (length == 0)
+                continue;
+            if (!TryRewrite(first + (uint)(skip + i), blocks.Slice(i * PageStore.PageSize, length * PageStore.PageSize)))
+                break;
             i += length;
         }
 
@@ -56,8 +65,10 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
     /// <summary>Claims a leftover page with this hash. Returns false if there is none or its slot is no longer held.</summary>
     public bool TryTake(ulong hash, out TableEntry location)
     {
-        if (!_found.Remove(hash, out location)) return false;
-        if (_sameAs.Remove(location.Slot, out uint other)) _found.Add(hash, location with { Slot = other });
+        if (!_found.Remove(hash, out location))
+            return false;
+        if (_sameAs.Remove(location.Slot, out uint other))
+            _found.Add(hash, location with { Slot = other });
         return slots.TryUseLeftover(location.Slot);
     }
 
@@ -69,17 +80,20 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
         slots.ReleaseLeftovers();
     }
 
-    private bool IsPage(int index) => _buffer.AsSpan(index * PageStore.PageSize, PageStore.PageSize).IndexOfAnyExcept((byte)0) >= 0;
+    private bool IsPage(int index) =>
+        _buffer.AsSpan(index * PageStore.PageSize, PageStore.PageSize).IndexOfAnyExcept((byte)0) >= 0;
 
     private bool TryRewrite(uint slot, ReadOnlySpan<byte> pages)
     {
         _isFull = !slots.TryWrite(slot, pages);
-        if (_isFull) return false;
+        if (_isFull)
+            return false;
         for (; pages.Length > 0; pages = pages[PageStore.PageSize..], slot++)
         {
             ReadOnlySpan<byte> page = pages[..PageStore.PageSize];
             ulong hash = PageHash.OfPage(page);
-            if (_found.TryGetValue(hash, out TableEntry same)) _sameAs.Add(slot, same.Slot);
+            if (_found.TryGetValue(hash, out TableEntry same))
+                _sameAs.Add(slot, same.Slot);
             _found[hash] = new TableEntry(slot, Crc32C.Compute(page), hash);
         }
 

@@ -39,7 +39,8 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
     /// </summary>
     public bool VerifyNext()
     {
-        if (IsVerified) return false;
+        if (IsVerified)
+            return false;
         if (_leaves.MoveNext())
         {
             Verify(_leaves.Current.Leaf, _leaves.Current.FirstPage);
@@ -47,7 +48,8 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
         }
 
         TableNode intact = WithoutCorruption(Root!, 0);
-        if (!ReferenceEquals(intact, Root) || intact.Hash() != RootEntry.Hash) RootEntry = default;
+        if (!ReferenceEquals(intact, Root) || intact.Hash() != RootEntry.Hash)
+            RootEntry = default;
         Root = intact;
         IsVerified = true;
         return false;
@@ -58,7 +60,8 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
         foreach ((int good, int? corrupt) in PageRun.ReadAll(file, leaf, _buffer))
         {
             PagesVerified += good;
-            if (corrupt is { } index) _corrupt.Add(firstPage + (uint)index);
+            if (corrupt is { } index)
+                _corrupt.Add(firstPage + (uint)index);
         }
     }
 
@@ -69,14 +72,18 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
         {
             uint child = (number * TableNode.FanOut) + (uint)i;
             TableEntry entry = node[i];
-            if (entry.IsEmpty) continue;
+            if (entry.IsEmpty)
+                continue;
             TableNode? childNode = node.Child(i);
             TableNode? intactChild = childNode is null ? null : WithoutCorruption(childNode, child);
-            bool isIntact = node.Level == 0
-                ? !_corrupt.Contains(child)
-                : intactChild is not null && ReferenceEquals(intactChild, childNode) && childNode!.Hash() == entry.Hash;
-            if (isIntact) continue;
-            if (ReferenceEquals(intact, node)) intact = node.Clone();
+            bool isIntact =
+                node.Level == 0
+                    ? !_corrupt.Contains(child)
+                    : intactChild is not null && ReferenceEquals(intactChild, childNode) && childNode!.Hash() == entry.Hash;
+            if (isIntact)
+                continue;
+            if (ReferenceEquals(intact, node))
+                intact = node.Clone();
             intact.Set(i, default, intactChild);
         }
 

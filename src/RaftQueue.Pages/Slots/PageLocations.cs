@@ -28,9 +28,11 @@ internal sealed class PageLocations
     {
         Invariant.That(!location.IsEmpty, "a page location refers to a slot");
         uint block = page >> 8;
-        if (block >= (uint)_blocks.Length) Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 2));
+        if (block >= (uint)_blocks.Length)
+            Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 2));
         TableNode node = _blocks[block] ??= TableNode.Empty(0);
-        if (node[(int)page & 0xFF].IsEmpty) Count++;
+        if (node[(int)page & 0xFF].IsEmpty)
+            Count++;
         node.Set((int)page & 0xFF, location);
     }
 
@@ -38,7 +40,8 @@ internal sealed class PageLocations
     public TableEntry Remove(uint page)
     {
         TableEntry location = this[page];
-        if (location.IsEmpty) return location;
+        if (location.IsEmpty)
+            return location;
         _blocks[page >> 8]!.Set((int)page & 0xFF, default);
         Count--;
         return location;

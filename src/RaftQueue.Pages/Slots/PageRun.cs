@@ -15,7 +15,8 @@ internal static class PageRun
     {
         uint slot = leaf[index].Slot;
         int count = 1;
-        while (count < max && index + count < TableNode.FanOut && leaf[index + count].Slot == slot + (uint)count) count++;
+        while (count < max && index + count < TableNode.FanOut && leaf[index + count].Slot == slot + (uint)count)
+            count++;
         return count;
     }
 
@@ -27,11 +28,14 @@ internal static class PageRun
     {
         int count = destination.Length / PageStore.PageSize;
         int read = SlotRead.TryReadAt(file, (long)leaf[index].Slot * PageStore.PageSize, destination);
-        if (read == 0 && count > 1) return ReadOneByOne(file, leaf, index, destination);
+        if (read == 0 && count > 1)
+            return ReadOneByOne(file, leaf, index, destination);
         for (int i = 0; i < count; i++)
         {
-            if (read < (i + 1) * PageStore.PageSize) return i;
-            if (!Matches(leaf[index + i], destination.Slice(i * PageStore.PageSize, PageStore.PageSize))) return i;
+            if (read < (i + 1) * PageStore.PageSize)
+                return i;
+            if (!Matches(leaf[index + i], destination.Slice(i * PageStore.PageSize, PageStore.PageSize)))
+                return i;
         }
 
         return count;
@@ -45,7 +49,8 @@ internal static class PageRun
         {
             foreach ((_, int? corrupt) in ReadAll(file, leaf, buffer))
             {
-                if (corrupt is { } index) return CheckpointCorruption.ForPage(info.Index.Value, firstPage + (uint)index, leaf[index]);
+                if (corrupt is { } index)
+                    return CheckpointCorruption.ForPage(info.Index.Value, firstPage + (uint)index, leaf[index]);
             }
         }
 
@@ -76,7 +81,8 @@ internal static class PageRun
         int count = destination.Length / PageStore.PageSize;
         for (int i = 0; i < count; i++)
         {
-            if (Read(file, leaf, index + i, destination.Slice(i * PageStore.PageSize, PageStore.PageSize)) != 1) return i;
+            if (Read(file, leaf, index + i, destination.Slice(i * PageStore.PageSize, PageStore.PageSize)) != 1)
+                return i;
         }
 
         return count;

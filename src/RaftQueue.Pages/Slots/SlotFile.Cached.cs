@@ -13,7 +13,7 @@ internal sealed partial class SlotFile
 
     private readonly List<(uint First, uint Count)> _runs = [];
     private readonly SlotMap _cached = new(); // slots that were used and have not been dropped from the cache since
-    private uint _dropCursor;                  // the number of words of _cached examined in this round
+    private uint _dropCursor; // the number of words of _cached examined in this round
 
     /// <summary>
     /// Advises the OS that some free slots will not be read before they are overwritten. If a slot is taken concurrently, it is
@@ -21,7 +21,8 @@ internal sealed partial class SlotFile
     /// </summary>
     public bool DropFreeSlotsFromCache()
     {
-        if (!_evicts) return false;
+        if (!_evicts)
+            return false;
         _runs.Clear();
         lock (_gate)
         {
@@ -33,7 +34,8 @@ internal sealed partial class SlotFile
                 AddRuns(_dropCursor << 6, free);
             }
 
-            if (_dropCursor >= words) _dropCursor = 0;
+            if (_dropCursor >= words)
+                _dropCursor = 0;
         }
 
         foreach ((uint first, uint count) in _runs)
@@ -48,8 +50,10 @@ internal sealed partial class SlotFile
             int skip = BitOperations.TrailingZeroCount(slots);
             int count = BitOperations.TrailingZeroCount(~(slots >> skip));
             uint begin = first + (uint)skip;
-            if (_runs.Count > 0 && _runs[^1] is var last && last.First + last.Count == begin) _runs[^1] = (last.First, last.Count + (uint)count);
-            else _runs.Add((begin, (uint)count));
+            if (_runs.Count > 0 && _runs[^1] is var last && last.First + last.Count == begin)
+                _runs[^1] = (last.First, last.Count + (uint)count);
+            else
+                _runs.Add((begin, (uint)count));
             slots = skip + count >= 64 ? 0 : slots & (ulong.MaxValue << (skip + count));
         }
     }

@@ -13,7 +13,8 @@ internal sealed partial class SlotFile
     {
         get
         {
-            lock (_gate) return _leftovers.Count();
+            lock (_gate)
+                return _leftovers.Count();
         }
     }
 
@@ -28,10 +29,13 @@ internal sealed partial class SlotFile
         {
             for (uint word = 0; word << 6 < _slots; word++)
             {
-                if (groups is not null && !groups.Contains(word)) continue;
+                if (groups is not null && !groups.Contains(word))
+                    continue;
                 ulong free = ~Busy.WordAt(word);
-                if (word == 0) free &= ulong.MaxValue << (int)Superblock.SlotCount;
-                if (_slots - (word << 6) < 64) free &= (1UL << (int)(_slots & 63)) - 1;
+                if (word == 0)
+                    free &= ulong.MaxValue << (int)Superblock.SlotCount;
+                if (_slots - (word << 6) < 64)
+                    free &= (1UL << (int)(_slots & 63)) - 1;
                 _leftovers.AddToWord(word, free);
                 Busy.AddToWord(word, free);
                 _free -= BitOperations.PopCount(free);
@@ -51,7 +55,8 @@ internal sealed partial class SlotFile
         {
             uint word = _leftovers.NextPresent(next) >> 6;
             (first, slots) = (word << 6, _leftovers.WordAt(word));
-            if (slots == 0) return false;
+            if (slots == 0)
+                return false;
             next = first + 64;
             _leftovers.RemoveFromWord(word, slots);
             _checkpoint.AddToWord(word, slots);
@@ -74,7 +79,8 @@ internal sealed partial class SlotFile
     {
         lock (_gate)
         {
-            if (!_leftovers.Contains(slot)) return false;
+            if (!_leftovers.Contains(slot))
+                return false;
             _leftovers.Remove(slot);
             _checkpoint.Add(slot);
             return true;
@@ -85,10 +91,12 @@ internal sealed partial class SlotFile
     public void HoldTaken()
     {
         int blocks;
-        lock (_gate) blocks = _checkpoint.Blocks;
+        lock (_gate)
+            blocks = _checkpoint.Blocks;
         for (int block = 0; block < blocks; block++)
         {
-            lock (_gate) _leftovers.AddBlock(block, _checkpoint.Block(block));
+            lock (_gate)
+                _leftovers.AddBlock(block, _checkpoint.Block(block));
         }
     }
 
@@ -99,7 +107,8 @@ internal sealed partial class SlotFile
     {
         lock (_gate)
         {
-            if (_leftovers.End == 0) return false;
+            if (_leftovers.End == 0)
+                return false;
             _leftovers = new SlotMap();
         }
 

@@ -14,7 +14,8 @@ internal sealed partial class SlotFile
     public void SetKept(IEnumerable<SlotMap> kept)
     {
         SlotMap[] maps = [.. kept];
-        lock (_gate) _kept = maps;
+        lock (_gate)
+            _kept = maps;
     }
 
     /// <summary>
@@ -29,7 +30,8 @@ internal sealed partial class SlotFile
             _kept = maps;
             _checkpoint = new SlotMap();
             _reservedForWriter = 0;
-            if (committed is not null) committed.Frozen = new SlotMap();
+            if (committed is not null)
+                committed.Frozen = new SlotMap();
         }
     }
 
@@ -39,9 +41,7 @@ internal sealed partial class SlotFile
     public void Sweep()
     {
         int block = 0;
-        while (SweepNext(ref block))
-        {
-        }
+        while (SweepNext(ref block)) { }
     }
 
     /// <summary>Sweeps the next block of the file. Returns false if there is none.</summary>
@@ -50,7 +50,8 @@ internal sealed partial class SlotFile
         lock (_gate)
         {
             int blocks = Busy.Blocks;
-            foreach (SlotMap map in _kept) blocks = Math.Max(blocks, map.Blocks);
+            foreach (SlotMap map in _kept)
+                blocks = Math.Max(blocks, map.Blocks);
             if (block < blocks)
             {
                 SweepBlock(block++);
@@ -66,7 +67,8 @@ internal sealed partial class SlotFile
     {
         Span<ulong> used = stackalloc ulong[SlotMap.BlockWords];
         used.Clear();
-        foreach (SlotMap map in _kept) SlotMap.Join(used, map.Block(block));
+        foreach (SlotMap map in _kept)
+            SlotMap.Join(used, map.Block(block));
         _leftovers.RemoveBlock(block, used);
         SlotMap.Join(used, _leftovers.Block(block));
         SlotMap.Join(used, _checkpoint.Block(block));
@@ -75,7 +77,8 @@ internal sealed partial class SlotFile
             SlotMap.Join(used, store.Evicted.Block(block));
             SlotMap.Join(used, store.Frozen.Block(block));
             SlotMap.Join(used, store.WriteBehind.Block(block));
-            foreach (SlotMap held in store.Held) SlotMap.Join(used, held.Block(block));
+            foreach (SlotMap held in store.Held)
+                SlotMap.Join(used, held.Block(block));
         }
 
         _free += SlotMap.CountIn(Busy.Block(block)) - SlotMap.CountIn(used);

@@ -25,6 +25,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private uint _cursor = Superblock.SlotCount; // every lower slot is in use
     private uint _runCursor = Superblock.SlotCount; // where the search for the next run starts
     private uint _runsBelow = uint.MaxValue; // the file is to be truncated at this slot
+
     // the longest run worth searching for: a full search found no longer one, and no space has been freed since
     private int _run = RunSlots;
     private volatile bool _evicts;
@@ -47,7 +48,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         get
         {
-            lock (_gate) return _stores.Sum(store => store.Evicted.Count() + store.Frozen.Count() + store.WriteBehind.Count());
+            lock (_gate)
+                return _stores.Sum(store => store.Evicted.Count() + store.Frozen.Count() + store.WriteBehind.Count());
         }
     }
 
@@ -59,7 +61,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             long largest = 0;
             lock (_gate)
             {
-                foreach (StoreSlots store in _stores) largest = Math.Max(largest, store.LivePages);
+                foreach (StoreSlots store in _stores)
+                    largest = Math.Max(largest, store.LivePages);
             }
 
             return largest;
@@ -71,7 +74,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         get
         {
-            lock (_gate) return _free;
+            lock (_gate)
+                return _free;
         }
     }
 
@@ -81,13 +85,15 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// </summary>
     /// <remarks>
     /// If pages are being evicted, the whole file is searched for runs of free slots, because a disk writes a run as fast as a
-    /// single slot. The file may grow up to <see cref="CheckpointFile.RunGrowthLimit"/> to provide runs if the disk has spare space.
-    /// Otherwise, and in a larger file, the lowest free slots are used.
+    /// single slot. The file may grow up to <see cref="CheckpointFile.RunGrowthLimit"/> to provide runs if the disk has spare
+    /// space. Otherwise, and in a larger file, the lowest free slots are used.
     /// </remarks>
     public bool TryTake(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
-        if (use != SlotUse.Checkpoint) _evicts = true;
-        if (_evicts && TryTakeRun(store, use, maxSlots, out first, out count)) return true;
+        if (use != SlotUse.Checkpoint)
+            _evicts = true;
+        if (_evicts && TryTakeRun(store, use, maxSlots, out first, out count))
+            return true;
         while (true)
         {
             uint slots;
@@ -96,32 +102,39 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
                 first = Busy.NextAbsent(_cursor);
                 count = TakeFrom(first, store, use, maxSlots);
                 _cursor = first + (uint)count;
-                if (count > 0) return true;
+                if (count > 0)
+                    return true;
                 slots = _slots;
             }
 
             long bound = use == SlotUse.Checkpoint ? _owner.SoftBoundSlots : _owner.HardBoundSlots;
             bool isLarge = slots + (_options.ExtentBytes / PageStore.PageSize) > bound;
-            if (isLarge && _owner.TryReclaimSpace()) continue;
-            if (TryGrow(slots)) continue;
+            if (isLarge && _owner.TryReclaimSpace())
+                continue;
+            if (TryGrow(slots))
+                continue;
             // The disk is full. A checkpoint must still complete, so that the older one's slots become free for later changes.
-            if (use == SlotUse.Checkpoint ? !_owner.TryReclaimSpace() : !ReleaseLeftovers()) return false;
+            if (use == SlotUse.Checkpoint ? !_owner.TryReclaimSpace() : !ReleaseLeftovers())
+                return false;
         }
     }
 
     private bool TryTakeRun(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
-        if (use == SlotUse.Evicted) return TryTakeRunNear(store, use, maxSlots, out first, out count);
+        if (use == SlotUse.Evicted)
+            return TryTakeRunNear(store, use, maxSlots, out first, out count);
         long growthLimit = _owner.RunGrowthLimit;
         int extent = _options.ExtentBytes / PageStore.PageSize;
         (uint slots, int run) = RunToFind();
         while (slots <= growthLimit && run > 1)
         {
-            if (TryTakeFreeRun(store, use, (Math.Min(maxSlots, run), maxSlots), slots, out first, out count)) return true;
+            if (TryTakeFreeRun(store, use, (Math.Min(maxSlots, run), maxSlots), slots, out first, out count))
+                return true;
             if (slots + extent > growthLimit || _runsBelow < slots || !_owner.HasSpareDiskSpace || !TryGrow(slots))
             {
                 // Fall back to shorter runs, and remember that so as not to repeat the search and the disk query for every page.
-                lock (_gate) _run = Math.Max(1, Math.Min(_run, run / 2));
+                lock (_gate)
+                    _run = Math.Max(1, Math.Min(_run, run / 2));
             }
 
             (slots, run) = RunToFind();
@@ -133,7 +146,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
 
     private (uint Slots, int Run) RunToFind()
     {
-        lock (_gate) return (_slots, _run);
+        lock (_gate)
+            return (_slots, _run);
     }
 
     /// <summary>
@@ -147,7 +161,11 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         int longest = Slots <= _owner.RunGrowthLimit ? Math.Min(maxSlots, RunSlots) : 1;
         for (int run = longest; run > 1; run /= 2)
         {
-            if (TryTakeRunIn(near, (run, maxSlots), store, use, out first, out count) || TryTakeRunIn(next, (run, maxSlots), store, use, out first, out count)) return true;
+            if (
+                TryTakeRunIn(near, (run, maxSlots), store, use, out first, out count)
+                || TryTakeRunIn(next, (run, maxSlots), store, use, out first, out count)
+            )
+                return true;
         }
 
         (first, count) = (0, 0);
@@ -155,7 +173,14 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>Searches the whole file once, one segment at a time, so that the lock is never held for long.</summary>
-    private bool TryTakeFreeRun(StoreSlots? store, SlotUse use, (int Least, int Most) length, uint slots, out uint first, out int count)
+    private bool TryTakeFreeRun(
+        StoreSlots? store,
+        SlotUse use,
+        (int Least, int Most) length,
+        uint slots,
+        out uint first,
+        out int count
+    )
     {
         (first, count) = (0, 0);
         uint begin = _runCursor;
@@ -163,7 +188,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         {
             for (uint from = round == 0 ? begin : Superblock.SlotCount; from < slots; from = EndOfSegment(from))
             {
-                if (TryTakeRunIn(from, length, store, use, out first, out count)) return true;
+                if (TryTakeRunIn(from, length, store, use, out first, out count))
+                    return true;
             }
         }
 
@@ -174,13 +200,21 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// Takes a run that starts at or after <paramref name="from"/> within the same segment. The run is extended with the
     /// following free slots up to the maximum length, because each write costs a system call.
     /// </summary>
-    private bool TryTakeRunIn(uint from, (int Least, int Most) length, StoreSlots? store, SlotUse use, out uint first, out int count)
+    private bool TryTakeRunIn(
+        uint from,
+        (int Least, int Most) length,
+        StoreSlots? store,
+        SlotUse use,
+        out uint first,
+        out int count
+    )
     {
         lock (_gate)
         {
             count = 0;
             uint end = Math.Min(_slots, _runsBelow);
-            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfSegment(from) + (uint)length.Least - 1), length.Least, out first)) return false;
+            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfSegment(from) + (uint)length.Least - 1), length.Least, out first))
+                return false;
             count = TakeFrom(first, store, use, (int)Math.Min((uint)length.Most, end - first));
             _runCursor = first + (uint)count;
             return count > 0;
@@ -192,7 +226,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private int TakeFrom(uint first, StoreSlots? store, SlotUse use, int maxSlots)
     {
         int count = 0;
-        if (use != SlotUse.Checkpoint) maxSlots = (int)Math.Clamp(_free - _reservedForWriter, 0, maxSlots);
+        if (use != SlotUse.Checkpoint)
+            maxSlots = (int)Math.Clamp(_free - _reservedForWriter, 0, maxSlots);
         while (count < maxSlots && first + (uint)count < _slots && Busy.Add(first + (uint)count))
         {
             MapOf(store, use).Add(first + (uint)count);
@@ -201,14 +236,16 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
 
         _free -= count;
-        if (use == SlotUse.Checkpoint) _reservedForWriter = Math.Max(0, _reservedForWriter - count);
+        if (use == SlotUse.Checkpoint)
+            _reservedForWriter = Math.Max(0, _reservedForWriter - count);
         return count;
     }
 
     /// <summary>Reserves slots for the checkpoint that is starting, so that evictions cannot take the last free ones.</summary>
     public void ReserveForWriter(long slots)
     {
-        lock (_gate) _reservedForWriter = slots;
+        lock (_gate)
+            _reservedForWriter = slots;
     }
 
     /// <summary>
@@ -216,7 +253,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// </summary>
     public void PreferBelow(uint slot)
     {
-        lock (_gate) _runsBelow = slot;
+        lock (_gate)
+            _runsBelow = slot;
     }
 
     /// <summary>Releases a slot.</summary>
@@ -240,7 +278,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             Invariant.That(MapOf(store, from).Contains(slot), "a reassigned slot currently has the source use");
             MapOf(store, from).Remove(slot);
             MapOf(store, to).Add(slot);
-            if (to == SlotUse.Frozen && from != SlotUse.Checkpoint) _reservedForWriter = Math.Max(0, _reservedForWriter - 1);
+            if (to == SlotUse.Frozen && from != SlotUse.Checkpoint)
+                _reservedForWriter = Math.Max(0, _reservedForWriter - 1);
         }
     }
 
@@ -248,14 +287,16 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     public StoreSlots Open()
     {
         var store = new StoreSlots();
-        lock (_gate) _stores.Add(store);
+        lock (_gate)
+            _stores.Add(store);
         return store;
     }
 
     /// <summary>Unregisters a store. Its slots become free after <see cref="Sweep"/>.</summary>
     public void Close(StoreSlots store)
     {
-        lock (_gate) _stores.Remove(store);
+        lock (_gate)
+            _stores.Remove(store);
     }
 
     /// <summary>Makes the store's evicted pages part of its frozen state.</summary>
@@ -275,7 +316,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         lock (_gate)
         {
-            foreach (StoreSlots store in _stores) store.Held.AddRange(checkpoints);
+            foreach (StoreSlots store in _stores)
+                store.Held.AddRange(checkpoints);
         }
     }
 
@@ -303,7 +345,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         lock (_syncing)
         {
             long written = Interlocked.Read(ref _unsynced);
-            if (written == 0) return;
+            if (written == 0)
+                return;
             SyncFile();
             Interlocked.Add(ref _unsynced, -written);
         }
@@ -315,7 +358,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// </summary>
     public void SyncFile()
     {
-        lock (_syncing) _file.DataSync();
+        lock (_syncing)
+            _file.DataSync();
     }
 
     /// <summary>
@@ -328,7 +372,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         {
             lock (_gate)
             {
-                if (_slots > slots) return true;
+                if (_slots > slots)
+                    return true;
             }
 
             try
@@ -370,9 +415,11 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
                 long freeBelow = end - Superblock.SlotCount - Busy.Count();
                 slots = end + Math.Max(0, keepFree - freeBelow);
                 slots = (slots + extent - 1) / extent * extent;
-                if (_slots - slots < TrimExtents * extent) return false;
+                if (_slots - slots < TrimExtents * extent)
+                    return false;
                 more = _slots - slots > TrimStepExtents * extent;
-                if (more) slots = _slots - (TrimStepExtents * extent);
+                if (more)
+                    slots = _slots - (TrimStepExtents * extent);
                 _free -= _slots - slots;
                 _slots = (uint)slots;
                 _cursor = Math.Min(_cursor, _slots);
@@ -388,15 +435,17 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     {
         get
         {
-            lock (_gate) return _slots;
+            lock (_gate)
+                return _slots;
         }
     }
 
-    private SlotMap MapOf(StoreSlots? store, SlotUse use) => use switch
-    {
-        SlotUse.Checkpoint => _checkpoint,
-        SlotUse.Evicted => store!.Evicted,
-        SlotUse.WriteBehind => store!.WriteBehind,
-        _ => store!.Frozen,
-    };
+    private SlotMap MapOf(StoreSlots? store, SlotUse use) =>
+        use switch
+        {
+            SlotUse.Checkpoint => _checkpoint,
+            SlotUse.Evicted => store!.Evicted,
+            SlotUse.WriteBehind => store!.WriteBehind,
+            _ => store!.Frozen,
+        };
 }

@@ -33,7 +33,8 @@ internal sealed class SlotMap
 
     public void Remove(uint slot)
     {
-        if (Contains(slot)) Writable(slot >> 6) &= ~(1UL << (int)(slot & 63));
+        if (Contains(slot))
+            Writable(slot >> 6) &= ~(1UL << (int)(slot & 63));
     }
 
     /// <summary>Returns the bitmap of a word's 64 slots.</summary>
@@ -46,13 +47,15 @@ internal sealed class SlotMap
     /// <summary>Adds the slots whose bits are set in <paramref name="slots"/> to a word.</summary>
     public void AddToWord(uint word, ulong slots)
     {
-        if (slots != 0) Writable(word) |= slots;
+        if (slots != 0)
+            Writable(word) |= slots;
     }
 
     /// <summary>Removes the slots whose bits are set in <paramref name="slots"/> from a word.</summary>
     public void RemoveFromWord(uint word, ulong slots)
     {
-        if ((WordAt(word) & slots) != 0) Writable(word) &= ~slots;
+        if ((WordAt(word) & slots) != 0)
+            Writable(word) &= ~slots;
     }
 
     /// <summary>Returns the words of a block. The span may be empty if the block has no slots.</summary>
@@ -63,21 +66,25 @@ internal sealed class SlotMap
     /// </summary>
     public void AddBlock(int block, ReadOnlySpan<ulong> words)
     {
-        if (words.IndexOfAnyExcept(0UL) >= 0) Join(WritableBlock((uint)block), words);
+        if (words.IndexOfAnyExcept(0UL) >= 0)
+            Join(WritableBlock((uint)block), words);
     }
 
     /// <summary>Removes slots from a block.</summary>
     public void RemoveBlock(int block, ReadOnlySpan<ulong> words)
     {
-        if (Block(block).IsEmpty) return;
+        if (Block(block).IsEmpty)
+            return;
         Span<ulong> own = _blocks[block];
-        for (int i = 0; i < own.Length; i++) own[i] &= ~words[i];
+        for (int i = 0; i < own.Length; i++)
+            own[i] &= ~words[i];
     }
 
     /// <summary>Replaces the slots of a block.</summary>
     public void SetBlock(int block, ReadOnlySpan<ulong> words)
     {
-        if (!Block(block).IsEmpty || words.IndexOfAnyExcept(0UL) >= 0) words.CopyTo(WritableBlock((uint)block));
+        if (!Block(block).IsEmpty || words.IndexOfAnyExcept(0UL) >= 0)
+            words.CopyTo(WritableBlock((uint)block));
     }
 
     /// <summary>
@@ -87,12 +94,14 @@ internal sealed class SlotMap
     {
         Span<Vector<ulong>> joined = MemoryMarshal.Cast<ulong, Vector<ulong>>(to);
         ReadOnlySpan<Vector<ulong>> added = MemoryMarshal.Cast<ulong, Vector<ulong>>(from);
-        for (int i = 0; i < added.Length; i++) joined[i] |= added[i];
+        for (int i = 0; i < added.Length; i++)
+            joined[i] |= added[i];
     }
 
     public void AddAll(SlotMap other)
     {
-        for (int block = 0; block < other.Blocks; block++) AddBlock(block, other.Block(block));
+        for (int block = 0; block < other.Blocks; block++)
+            AddBlock(block, other.Block(block));
     }
 
     public SlotMap Clone() => new() { _blocks = [.. _blocks.Select(block => (ulong[]?)block?.Clone())] };
@@ -105,7 +114,10 @@ internal sealed class SlotMap
             for (int block = _blocks.Length - 1; block >= 0; block--)
             {
                 int word = Block(block).LastIndexOfAnyExcept(0UL);
-                if (word >= 0) return (((uint)block << BlockShift) + (uint)word << 6) + 64 - (uint)BitOperations.LeadingZeroCount(_blocks[block]![word]);
+                if (word >= 0)
+                    return (((uint)block << BlockShift) + (uint)word << 6)
+                        + 64
+                        - (uint)BitOperations.LeadingZeroCount(_blocks[block]![word]);
             }
 
             return 0;
@@ -118,7 +130,8 @@ internal sealed class SlotMap
     public static int CountIn(ReadOnlySpan<ulong> words)
     {
         int count = 0;
-        foreach (ulong word in words) count += BitOperations.PopCount(word);
+        foreach (ulong word in words)
+            count += BitOperations.PopCount(word);
         return count;
     }
 
@@ -140,8 +153,9 @@ internal sealed class SlotMap
         for (uint word = from >> 6; (word << 6) + (ulong)length <= end; word++)
         {
             UInt128 absent = new(~WordAt(word + 1), ~WordAt(word));
-            if (word == from >> 6) absent &= UInt128.MaxValue << (int)(from & 63);
-            for (int known = 1; known < length && absent != 0;)
+            if (word == from >> 6)
+                absent &= UInt128.MaxValue << (int)(from & 63);
+            for (int known = 1; known < length && absent != 0; )
             {
                 int step = Math.Min(known, length - known);
                 absent &= absent >> step;
@@ -149,7 +163,8 @@ internal sealed class SlotMap
             }
 
             ulong starts = (ulong)absent;
-            if (starts == 0) continue;
+            if (starts == 0)
+                continue;
             first = (word << 6) + (uint)BitOperations.TrailingZeroCount(starts);
             return first + (ulong)length <= end;
         }
@@ -163,8 +178,10 @@ internal sealed class SlotMap
         for (uint word = from >> 6; word >> BlockShift < (uint)_blocks.Length; word++)
         {
             ulong found = isPresent ? WordAt(word) : ~WordAt(word);
-            if (word == from >> 6) found &= ulong.MaxValue << (int)(from & 63);
-            if (found != 0) return (word << 6) + (uint)BitOperations.TrailingZeroCount(found);
+            if (word == from >> 6)
+                found &= ulong.MaxValue << (int)(from & 63);
+            if (found != 0)
+                return (word << 6) + (uint)BitOperations.TrailingZeroCount(found);
         }
 
         return Math.Max(from, (uint)_blocks.Length << (BlockShift + 6));
@@ -174,7 +191,8 @@ internal sealed class SlotMap
 
     private ulong[] WritableBlock(uint block)
     {
-        if (block >= (uint)_blocks.Length) Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 3 / 2));
+        if (block >= (uint)_blocks.Length)
+            Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 3 / 2));
         return _blocks[block] ??= new ulong[BlockWords];
     }
 }

@@ -33,11 +33,14 @@ internal sealed class SlotWriter(SlotFile slots, int maxBlocks)
         block = default;
         if (_filled == _runLength)
         {
-            if (!TryFlush()) return false;
+            if (!TryFlush())
+                return false;
             _runLength = _filled = _flushed = 0;
-            if (!slots.TryTake(null, SlotUse.Checkpoint, Math.Clamp(wanted, 1, maxBlocks), out _runStart, out _runLength)) return false;
+            if (!slots.TryTake(null, SlotUse.Checkpoint, Math.Clamp(wanted, 1, maxBlocks), out _runStart, out _runLength))
+                return false;
             int blocks = Math.Min(maxBlocks, (int)BitOperations.RoundUpToPowerOf2((uint)_runLength));
-            if (_buffer.Length < _runLength * PageStore.PageSize) _buffer = GC.AllocateUninitializedArray<byte>(blocks * PageStore.PageSize);
+            if (_buffer.Length < _runLength * PageStore.PageSize)
+                _buffer = GC.AllocateUninitializedArray<byte>(blocks * PageStore.PageSize);
         }
 
         slot = _runStart + (uint)_filled;
@@ -58,9 +61,11 @@ internal sealed class SlotWriter(SlotFile slots, int maxBlocks)
     /// <summary>Writes all buffered blocks to the file. Returns false if the disk is full.</summary>
     public bool TryFlush()
     {
-        if (_filled == _flushed) return true;
+        if (_filled == _flushed)
+            return true;
         int start = _flushed * PageStore.PageSize;
-        if (!slots.TryWrite(_runStart + (uint)_flushed, _buffer.AsSpan(start, (_filled * PageStore.PageSize) - start))) return false;
+        if (!slots.TryWrite(_runStart + (uint)_flushed, _buffer.AsSpan(start, (_filled * PageStore.PageSize) - start)))
+            return false;
         _flushed = _filled;
         return true;
     }

@@ -8,9 +8,7 @@ public sealed class DiskException : IOException
     private const int NoSpaceOnWindows = 112;
 
     public DiskException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     public DiskException(string call, string path, int errno)
         : base($"{call} of '{path}' failed: errno {errno}")
@@ -26,9 +24,7 @@ public sealed class DiskException : IOException
     /// The runtime's exception. Its innermost exception has the error number in the low 16 bits of its HResult.
     /// </param>
     public DiskException(string call, string path, Exception failure)
-        : this(call, path, failure.GetBaseException().HResult & 0xFFFF)
-    {
-    }
+        : this(call, path, failure.GetBaseException().HResult & 0xFFFF) { }
 
     /// <summary>The system call that failed, for example "fdatasync".</summary>
     public string Call { get; } = "";

@@ -68,6 +68,7 @@ public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
 
     private void ThrowIfFailed()
     {
-        if (_failed is { } before) throw new DiskException(before.Call, path, before.Errno);
+        if (_failed is { } before)
+            throw new DiskException(before.Call, path, before.Errno);
     }
 }

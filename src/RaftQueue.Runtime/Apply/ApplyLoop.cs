@@ -36,7 +36,8 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 
     public long RunOnce()
     {
-        if (!_isWarmedUp) WarmUp();
+        if (!_isWarmedUp)
+            WarmUp();
         node.ApplyBusySinceMicroseconds = node.Clock.MonotonicMicroseconds;
         bool more = ProcessInputs();
         bool shortOfSpace = false;
@@ -55,7 +56,8 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
         node.ApplyBusySinceMicroseconds = 0;
         node.StateShortOfSpace = shortOfSpace;
         SetOutOfSpace(outOfSpace);
-        if (shortOfSpace) next = Math.Min(next, node.Clock.MonotonicMicroseconds + SpaceRetryMicroseconds);
+        if (shortOfSpace)
+            next = Math.Min(next, node.Clock.MonotonicMicroseconds + SpaceRetryMicroseconds);
         return more ? 0 : next;
     }
 
@@ -65,12 +67,14 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     /// </summary>
     private bool ProcessInputs()
     {
-        if (_nextInput == _inputs.Count) (_inputs, _nextInput) = (_inbox.TakeAll(), 0);
+        if (_nextInput == _inputs.Count)
+            (_inputs, _nextInput) = (_inbox.TakeAll(), 0);
         long begin = node.Clock.MonotonicMicroseconds;
         while (_nextInput < _inputs.Count)
         {
             _inputs[_nextInput++]();
-            if (node.Clock.MonotonicMicroseconds - begin >= InputMicroseconds) break;
+            if (node.Clock.MonotonicMicroseconds - begin >= InputMicroseconds)
+                break;
         }
 
         return _nextInput < _inputs.Count;
@@ -78,10 +82,16 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 
     private void SetOutOfSpace(bool outOfSpace)
     {
-        if (outOfSpace == node.StateOutOfSpace) return;
+        if (outOfSpace == node.StateOutOfSpace)
+            return;
         node.StateOutOfSpace = outOfSpace;
-        if (outOfSpace) node.Log.Error("the disk is full and the state exceeds its memory budget; applying entries is paused until disk space is available");
-        else node.Log.Info("disk space is available for state pages again; applying entries has resumed");
+        if (outOfSpace)
+            node.Log.Error(
+                "the disk is full and the state exceeds its memory budget; "
+                    + "applying entries is paused until disk space is available"
+            );
+        else
+            node.Log.Info("disk space is available for state pages again; applying entries has resumed");
     }
 
     /// <summary>Runs before any request is waiting, and does not count as a stalled slice.</summary>

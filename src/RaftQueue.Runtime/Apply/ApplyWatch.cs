@@ -23,13 +23,15 @@ internal sealed class ApplyWatch(NodeShared node)
     public void Sweep(IReadOnlyList<ShardReplica> shards, long nowMicroseconds)
     {
         long progress = 0;
-        foreach (ShardReplica shard in shards) progress += shard.Apply.Progress;
+        foreach (ShardReplica shard in shards)
+            progress += shard.Apply.Progress;
         (long Slice, long Headway) seen = (node.ApplyBusySinceMicroseconds, progress);
         // Discount time in which the replica loop itself did not run, as in a suspended process. The apply loop may not have run
         // either.
         _seenAt += Math.Max(0, nowMicroseconds - _sweptAt - MaxSweepIntervalMicroseconds);
         _sweptAt = nowMicroseconds;
-        if (seen != _seen) _seenAt = nowMicroseconds;
+        if (seen != _seen)
+            _seenAt = nowMicroseconds;
         _seen = seen;
         StuckSinceMicroseconds = seen.Slice == 0 ? 0 : _seenAt;
     }

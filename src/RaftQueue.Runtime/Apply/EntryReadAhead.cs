@@ -17,7 +17,8 @@ internal sealed class EntryReadAhead(IStoredLog log)
     /// </summary>
     public bool TryRead(LogIndex next, LogIndex committed)
     {
-        if (_next < _entries.Count && _entries[_next].Index == next) return true;
+        if (_next < _entries.Count && _entries[_next].Index == next)
+            return true;
         Reset();
         return log.Read(next, committed, ReadBytes, _entries) > 0;
     }
@@ -25,9 +26,11 @@ internal sealed class EntryReadAhead(IStoredLog log)
     /// <summary>Returns the next entry, or null if it is above <paramref name="committed"/> or has not been read yet.</summary>
     public LogEntry? Take(LogIndex committed)
     {
-        if (_next == _entries.Count || _entries[_next].Index > committed) return null;
+        if (_next == _entries.Count || _entries[_next].Index > committed)
+            return null;
         LogEntry entry = _entries[_next++];
-        if (_next == _entries.Count) Reset(); // the entry may be large, and the shard may now stay idle
+        if (_next == _entries.Count)
+            Reset(); // the entry may be large, and the shard may now stay idle
         return entry;
     }
 

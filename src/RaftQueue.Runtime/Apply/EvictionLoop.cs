@@ -15,16 +15,19 @@ internal sealed class EvictionLoop : ILoopBody
     public ILoopHandle? Handle { get; set; }
 
     /// <summary>Attaches this loop to a page store. Must be called before the apply loop uses the pages.</summary>
-    public void Serve(PageStore pages) => pages.AttachWriter(() =>
-    {
-        _inbox.Add(pages);
-        Handle?.Wake();
-    });
+    public void Serve(PageStore pages) =>
+        pages.AttachWriter(() =>
+        {
+            _inbox.Add(pages);
+            Handle?.Wake();
+        });
 
     public long RunOnce()
     {
-        foreach (PageStore pages in _inbox.TakeAll()) _waiting.Enqueue(pages);
-        if (_waiting.TryDequeue(out PageStore? next)) next.WriteNextBatch();
+        foreach (PageStore pages in _inbox.TakeAll())
+            _waiting.Enqueue(pages);
+        if (_waiting.TryDequeue(out PageStore? next))
+            next.WriteNextBatch();
         return _waiting.Count > 0 ? 0 : ILoopBody.Never;
     }
 }

@@ -112,30 +112,36 @@ internal sealed class ShardApply
     /// <summary>
     /// Queues confirmed reads until the state has been applied through <paramref name="index"/>. Called on the replica loop.
     /// </summary>
-    public void AddReads(List<PendingRead> reads, LogIndex index) => _loop.Post(() =>
-    {
-        foreach (PendingRead read in reads) _reads.Add(read, index);
-    });
+    public void AddReads(List<PendingRead> reads, LogIndex index) =>
+        _loop.Post(() =>
+        {
+            foreach (PendingRead read in reads)
+                _reads.Add(read, index);
+        });
 
     /// <summary>
     /// Runs a read without waiting. If the shard lacks its state, the read reports this instead of returning a misleading result.
     /// May be called from any thread.
     /// </summary>
-    public void ReadNow(PendingRead read) => _loop.Post(() =>
-    {
-        if (!LacksState || !read.TryGiveUp(ReadOutcome.WithoutState(Shard))) read.Execute(this);
-    });
+    public void ReadNow(PendingRead read) =>
+        _loop.Post(() =>
+        {
+            if (!LacksState || !read.TryGiveUp(ReadOutcome.WithoutState(Shard)))
+                read.Execute(this);
+        });
 
     /// <summary>
     /// Keeps the applied index below <paramref name="index"/> until the state at that index is installed. The callback runs on
     /// the apply loop and receives false if the index has already been applied. Called on the checkpoint loop.
     /// </summary>
-    public void HoldBelow(LogIndex index, Action<bool> callback) => _loop.Post(() =>
-    {
-        bool holds = Store.AppliedIndex < index;
-        if (holds) _holdBelow = index;
-        callback(holds);
-    });
+    public void HoldBelow(LogIndex index, Action<bool> callback) =>
+        _loop.Post(() =>
+        {
+            bool holds = Store.AppliedIndex < index;
+            if (holds)
+                _holdBelow = index;
+            callback(holds);
+        });
 
     /// <summary>Releases the hold because the installation was canceled. Called on the checkpoint loop.</summary>
     public void ReleaseHold() => _loop.Post(() => _holdBelow = NoHold);
@@ -150,9 +156,11 @@ internal sealed class ShardApply
     public bool ApplySlice()
     {
         LogIndex committed = LogIndex.Min(new LogIndex(Volatile.Read(ref _committed)), _holdBelow.Previous);
-        if (committed <= Store.AppliedIndex) return false;
+        if (committed <= Store.AppliedIndex)
+            return false;
         _waitsForSpace = State.Pages.IsOutOfSpace;
-        if (_waitsForSpace) return false;
+        if (_waitsForSpace)
+            return false;
         if (!_entries.TryRead(Store.AppliedIndex.Next, committed))
         {
             // Committed entries that the log no longer holds are part of a checkpoint that is about to be installed.
@@ -165,14 +173,18 @@ internal sealed class ShardApply
         while (_entries.Take(committed) is { } entry)
         {
             Apply(entry);
-            if (State.Pages.IsOutOfSpace) break;
-            if (_node.Clock.MonotonicMicroseconds - begin >= SliceMicroseconds) break;
+            if (State.Pages.IsOutOfSpace)
+                break;
+            if (_node.Clock.MonotonicMicroseconds - begin >= SliceMicroseconds)
+                break;
         }
 
         Link.AppliedMicroseconds += _node.Clock.MonotonicMicroseconds - begin;
         Publish();
-        if (committed > Store.AppliedIndex) return true;
-        if (_replayFrom is { } from) LogReplay(from);
+        if (committed > Store.AppliedIndex)
+            return true;
+        if (_replayFrom is { } from)
+            LogReplay(from);
         return false;
     }
 
@@ -180,12 +192,15 @@ internal sealed class ShardApply
     private void LogReplay((LogIndex Index, long At) from)
     {
         _replayFrom = null;
-        if (Store.AppliedIndex.Value - from.Index.Value < MinLoggedReplayEntries) return;
+        if (Store.AppliedIndex.Value - from.Index.Value < MinLoggedReplayEntries)
+            return;
         long elapsed = _node.Clock.MonotonicMicroseconds - from.At;
         PageCounters pages = State.Pages.Counters;
         _node.Log.Info(
-            $"shard {Shard}: caught up by applying {Store.AppliedIndex.Value - from.Index.Value} entries, {elapsed / 1000} ms after the state was opened;"
-            + $" {pages.ColdReads} pages read, {pages.EvictionWaits} waits for eviction");
+            $"shard {Shard}: caught up by applying {Store.AppliedIndex.Value - from.Index.Value} entries, "
+                + $"{elapsed / 1000} ms after the state was opened;"
+                + $" {pages.ColdReads} pages read, {pages.EvictionWaits} waits for eviction"
+        );
     }
 
     /// <summary>
@@ -202,8 +217,10 @@ internal sealed class ShardApply
     /// <summary>Notifies the origin node, which may be this one, that its request is not waiting here.</summary>
     public void Reject(NodeId originNode, NotAppliedReason reason, ulong number)
     {
-        if (originNode == _node.Self) Replica.Loop.Post(_ => Replica.Router.Rejected(originNode, reason, number));
-        else NodeMessageCodec.Send(_node, originNode, Shard, NodeMessageKind.Rejected, (ulong)reason, number);
+        if (originNode == _node.Self)
+            Replica.Loop.Post(_ => Replica.Router.Rejected(originNode, reason, number));
+        else
+            NodeMessageCodec.Send(_node, originNode, Shard, NodeMessageKind.Rejected, (ulong)reason, number);
     }
 
     /// <summary>
@@ -220,18 +237,22 @@ internal sealed class ShardApply
     {
         PageStore pages = State.Pages;
         bool due = pages.NeedsMaintenance && nowMicroseconds >= Volatile.Read(ref _maintainNotBefore);
-        if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0) _checkpoints.MaintainPages(State, OnPagesMaintained);
+        if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0)
+            _checkpoints.MaintainPages(State, OnPagesMaintained);
         pages.CollectWrittenBatches();
         // Retry here, because nothing else may trigger an allocation while new work is rejected.
-        if (pages.IsShortOfSpace) pages.RetryEviction();
-        if (pages.NeedsCleanup) Settle(pages);
+        if (pages.IsShortOfSpace)
+            pages.RetryEviction();
+        if (pages.NeedsCleanup)
+            Settle(pages);
         return pages.IsShortOfSpace || pages.HasNoReserve;
     }
 
     /// <summary>Called on the checkpoint loop. If the disk is full, maintenance is retried after a delay.</summary>
     private void OnPagesMaintained(bool hasSpace)
     {
-        if (!hasSpace) Volatile.Write(ref _maintainNotBefore, _node.Clock.MonotonicMicroseconds + FullDiskMicroseconds);
+        if (!hasSpace)
+            Volatile.Write(ref _maintainNotBefore, _node.Clock.MonotonicMicroseconds + FullDiskMicroseconds);
         Volatile.Write(ref _maintaining, 0);
     }
 
@@ -246,14 +267,18 @@ internal sealed class ShardApply
     {
         Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order and only once");
         Store.Apply(entry.Header, entry.Bytes.Span, _output);
-        if (entry.Membership is { } membership) State.Membership = membership;
-        foreach (CommandResult result in _output.Results) CompleteRequest(result);
+        if (entry.Membership is { } membership)
+            State.Membership = membership;
+        foreach (CommandResult result in _output.Results)
+            CompleteRequest(result);
         // Every node applies the entry, but only the leader of its term records metrics, so a replay after a restart does not
         // count twice.
-        if (Link.View is { Role: Role.Leader } view && view.Term == entry.Term) JobTimes.Record(_output);
+        if (Link.View is { Role: Role.Leader } view && view.Term == entry.Term)
+            JobTimes.Record(_output);
         Leases.Applied(_output);
         Watches.Applied(_output);
-        if (_output.CheckpointStarted) BeginCheckpoint(entry);
+        if (_output.CheckpointStarted)
+            BeginCheckpoint(entry);
         _output.Clear();
         TrimBuffers();
     }
@@ -268,17 +293,24 @@ internal sealed class ShardApply
     private void CompleteRequest(in CommandResult result)
     {
         // A lease request that found nothing keeps waiting. The leader responds when its wait expires.
-        if (result.Code == ResultCode.Empty) return;
+        if (result.Code == ResultCode.Empty)
+            return;
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
-            request.Complete(result.Code == ResultCode.DuplicateRequest
-                ? CommandOutcome.Unknown(Shard)
-                : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result)));
+            request.Complete(
+                result.Code == ResultCode.DuplicateRequest
+                    ? CommandOutcome.Unknown(Shard)
+                    : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result))
+            );
             // Another copy may still wait at the leader. Copies belongs to the replica loop; a stale value only delays this
             // cleanup.
-            if (request.IsLease && request.Copies > 1) Replica.Loop.Post(_ => Replica.Router.CancelAtLeader(request));
+            if (request.IsLease && request.Copies > 1)
+                Replica.Loop.Post(_ => Replica.Router.CancelAtLeader(request));
         }
-        else if (result is { Type: CommandType.Lease, Code: ResultCode.Ok, Keyed: false } && _node.IsFromCurrentBoot(result.RequestNumber))
+        else if (
+            result is { Type: CommandType.Lease, Code: ResultCode.Ok, Keyed: false }
+            && _node.IsFromCurrentBoot(result.RequestNumber)
+        )
         {
             RevokeGrants(_output.Take(result));
         }
@@ -302,7 +334,8 @@ internal sealed class ShardApply
         _checkpointIndex = entry.Index;
         // The pages of an abandoned checkpoint may still be frozen. If this checkpoint is skipped, the counters are not reset,
         // because a restart would have to replay the same entries.
-        if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard)) return;
+        if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard))
+            return;
         _startedCheckpointIndex = entry.Index;
         Link.AppliedMicroseconds = 0;
         // Measure log growth from this checkpoint.
@@ -334,11 +367,15 @@ internal sealed class ShardApply
 
     private void InstallNow(ShardState state)
     {
-        Invariant.That(state.Store.AppliedIndex > Store.AppliedIndex, "the applied index stays below a checkpoint that is being installed");
+        Invariant.That(
+            state.Store.AppliedIndex > Store.AppliedIndex,
+            "the applied index stays below a checkpoint that is being installed"
+        );
         ShardState old = State;
         _loops.Evictions.Serve(state.Pages);
         State = state;
-        if (_replayFrom is { } from) _replayFrom = (Store.AppliedIndex, from.At);
+        if (_replayFrom is { } from)
+            _replayFrom = (Store.AppliedIndex, from.At);
         HeldUpTo = LogIndex.Zero;
         _holdBelow = NoHold;
         _checkpoints.Retire(old);
@@ -355,8 +392,12 @@ internal sealed class ShardApply
     {
         bool isNearLimit = keys.Count > keys.Most / 5 * 4;
         if (isNearLimit && !_warnedAboutKeys)
-            _node.Log.Warning($"shard {Shard}: {keys.Count} of at most {keys.Most} idempotency keys are stored. At the limit, the oldest keys are evicted, and new work is rejected if they are less than five minutes old");
-        if (isNearLimit || keys.Count < keys.Most / 2) _warnedAboutKeys = isNearLimit;
+            _node.Log.Warning(
+                $"shard {Shard}: {keys.Count} of at most {keys.Most} idempotency keys are stored. At the limit, "
+                    + $"the oldest keys are evicted, and new work is rejected if they are less than five minutes old"
+            );
+        if (isNearLimit || keys.Count < keys.Most / 2)
+            _warnedAboutKeys = isNearLimit;
     }
 
     private void Publish()
@@ -372,7 +413,8 @@ internal sealed class ShardApply
             _checkpointIndex,
             _longestPause,
             Store.AwaitsScheduleTimes,
-            Store.HasMessages)
+            Store.HasMessages
+        )
         {
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
@@ -380,6 +422,7 @@ internal sealed class ShardApply
         };
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the last due time it saw, so wake it if that time changed or work is already due.
-        if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages) Replica?.Loop.Handle?.Wake();
+        if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages)
+            Replica?.Loop.Handle?.Wake();
     }
 }

@@ -57,12 +57,17 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
     public static bool TryRead(ReadOnlySpan<byte> header, out BackupBlock block)
     {
         block = new BackupBlock(
-            (Kinds)header[4], new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(header[6..])), BinaryPrimitives.ReadInt32LittleEndian(header[8..]));
+            (Kinds)header[4],
+            new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(header[6..])),
+            BinaryPrimitives.ReadInt32LittleEndian(header[8..])
+        );
         return BinaryPrimitives.ReadUInt32LittleEndian(header) == Magic && block.Length is >= 0 and <= MaxBytes;
     }
 
     /// <summary>Returns whether the checksum matches the header and the payload.</summary>
-    public bool IsIntact(ReadOnlySpan<byte> block) => BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
+    public bool IsIntact(ReadOnlySpan<byte> block) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
 
-    private uint Checksum(ReadOnlySpan<byte> block) => Crc32C.Append(Crc32C.Compute(block[..CrcOffset]), block.Slice(HeaderBytes, Length));
+    private uint Checksum(ReadOnlySpan<byte> block) =>
+        Crc32C.Append(Crc32C.Compute(block[..CrcOffset]), block.Slice(HeaderBytes, Length));
 }

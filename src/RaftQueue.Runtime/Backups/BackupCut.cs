@@ -33,7 +33,8 @@ internal sealed class BackupCut(int shards) : IDisposable
         var name = PageName.Root(CheckpointOf(shard).RootHash);
         while (this[shard]!.TryRead([name], found, content, out _) && found[0])
         {
-            if (name.Level == 0) return JobStore.LastExchangeIndexOf(content);
+            if (name.Level == 0)
+                return JobStore.LastExchangeIndexOf(content);
             // The root page belongs to the first leaf of the page table, which is reached through the first child of each node.
             uint child = name.Level == 1 ? PageNumber.Root.Value : 0;
             name = new PageName(name.Level - 1, child, BitConverter.ToUInt64(content, (int)child * sizeof(ulong)));
@@ -44,7 +45,8 @@ internal sealed class BackupCut(int shards) : IDisposable
 
     public void Dispose()
     {
-        foreach (ITransferReader? reader in _readers) reader?.Dispose();
+        foreach (ITransferReader? reader in _readers)
+            reader?.Dispose();
         Array.Clear(_readers);
     }
 }

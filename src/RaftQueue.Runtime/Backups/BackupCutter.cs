@@ -41,8 +41,10 @@ internal sealed class BackupCutter(NodeParts parts)
         for (int attempt = 0; attempt < MaxAttempts && NowMs < _deadlineMs; attempt++)
         {
             Marks? marks = await TryStartCheckpointsAsync(cancellationToken).ConfigureAwait(false);
-            if (marks is not null && await TryOpenAsync(marks, cancellationToken).ConfigureAwait(false) is { } cut) return cut;
-            if (Failure != NotAppliedReason.None) return null;
+            if (marks is not null && await TryOpenAsync(marks, cancellationToken).ConfigureAwait(false) is { } cut)
+                return cut;
+            if (Failure != NotAppliedReason.None)
+                return null;
             // Delivery catches up meanwhile. The jitter separates backups that blocked each other.
             long jitterMs = (long)(SplitMix64.Mix(_holder + (ulong)attempt) % RenewMs);
             await DelayAsync(RenewMs + jitterMs, cancellationToken).ConfigureAwait(false);
@@ -59,24 +61,29 @@ internal sealed class BackupCutter(NodeParts parts)
         long endMs = NowMs + MaxPauseMs;
         try
         {
-            if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is not { } pauses) return null;
+            if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is not { } pauses)
+                return null;
             LogIndex[]? checkpoints = null;
             while (NowMs < endMs)
             {
                 LogIndex[]? requested = await SubmitAsync(pending, CommandType.Checkpoint, CommandBodies.Empty, cancellationToken)
                     .ConfigureAwait(false);
-                if (requested is null) return null;
+                if (requested is null)
+                    return null;
                 checkpoints ??= requested;
                 await DelayAsync(PollMs, cancellationToken).ConfigureAwait(false);
-                ShardId[] started = Array.FindAll(
-                    pending, shard => parts.Applies[shard.Value].Link.Applied.StartedCheckpointIndex >= checkpoints[shard.Value]);
+                ShardId[] started = Array.FindAll(pending, shard =>
+                    parts.Applies[shard.Value].Link.Applied.StartedCheckpointIndex >= checkpoints[shard.Value]
+                );
                 Resume(started);
                 pending = [.. pending.Except(started)];
-                if (pending.Length == 0) return new Marks(pauses, checkpoints);
+                if (pending.Length == 0)
+                    return new Marks(pauses, checkpoints);
 
                 // This node skips a checkpoint while it writes the previous one.
                 await DelayAsync(RenewMs, cancellationToken).ConfigureAwait(false);
-                if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is null) return null;
+                if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is null)
+                    return null;
             }
 
             Failure = NotAppliedReason.CannotAnswer;
@@ -103,12 +110,15 @@ internal sealed class BackupCutter(NodeParts parts)
                 {
                     bool isWriting = parts.Pages.Checkpoints.IsBusy(shard);
                     cut[shard] = parts.Source.OpenForBackup(shard, marks.Checkpoints[shard.Value]);
-                    if (cut[shard] is null && isWriting) continue;
-                    if (cut[shard] is null || !(cut.LastExchangeIndex(shard) <= marks.Pauses[shard.Value])) return null;
+                    if (cut[shard] is null && isWriting)
+                        continue;
+                    if (cut[shard] is null || !(cut.LastExchangeIndex(shard) <= marks.Pauses[shard.Value]))
+                        return null;
                 }
 
                 isComplete = Array.TrueForAll(_shards, shard => cut[shard] is not null);
-                if (isComplete) return cut;
+                if (isComplete)
+                    return cut;
                 await DelayAsync(PollMs, cancellationToken).ConfigureAwait(false);
             }
 
@@ -116,7 +126,8 @@ internal sealed class BackupCutter(NodeParts parts)
         }
         finally
         {
-            if (!isComplete) cut.Dispose();
+            if (!isComplete)
+                cut.Dispose();
         }
     }
 
@@ -126,20 +137,26 @@ internal sealed class BackupCutter(NodeParts parts)
     /// <summary>The outcome does not matter: a pause that is not ended expires.</summary>
     private void Resume(ShardId[] shards)
     {
-        foreach (ShardId shard in shards) _ = Submit(shard, CommandType.PauseDelivery, PauseBody(durationMs: 0));
+        foreach (ShardId shard in shards)
+            _ = Submit(shard, CommandType.PauseDelivery, PauseBody(durationMs: 0));
     }
 
     /// <summary>
     /// Submits a command to several shards at once. Returns its index in each, or null unless all of them accepted it.
     /// </summary>
     private async Task<LogIndex[]?> SubmitAsync(
-        ShardId[] shards, CommandType type, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+        ShardId[] shards,
+        CommandType type,
+        ReadOnlyMemory<byte> body,
+        CancellationToken cancellationToken
+    )
     {
         Task<CommandOutcome[]> all = Task.WhenAll(shards.Select(shard => Submit(shard, type, body)));
         CommandOutcome[] outcomes = await all.WaitAsync(cancellationToken).ConfigureAwait(false);
         foreach (CommandOutcome outcome in outcomes)
         {
-            if (outcome.Kind == OutcomeKind.NotApplied) Failure = outcome.Reason;
+            if (outcome.Kind == OutcomeKind.NotApplied)
+                Failure = outcome.Reason;
         }
 
         bool areAccepted = Array.TrueForAll(outcomes, outcome => outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok });

@@ -22,10 +22,12 @@ public sealed class BackupFile : IDisposable
         _stream = stream;
         _name = name;
         _stream.Position = 0;
-        if (!TryReadHeader(out string clusterId, out int shards)) throw new BackupCorruptException($"'{name}' is not a backup that this version of raftqueue can read.");
+        if (!TryReadHeader(out string clusterId, out int shards))
+            throw new BackupCorruptException($"'{name}' is not a backup that this version of raftqueue can read.");
         ClusterId = clusterId;
         ReadShards(shards);
-        if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length) throw Corrupt(_stream.Position);
+        if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length)
+            throw Corrupt(_stream.Position);
     }
 
     /// <summary>The id of the cluster that was backed up.</summary>
@@ -39,7 +41,14 @@ public sealed class BackupFile : IDisposable
     /// <inheritdoc cref="BackupFile(Stream, string)"/>
     public static BackupFile Open(string path)
     {
-        var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, FileOptions.SequentialScan);
+        var stream = new FileStream(
+            path,
+            FileMode.Open,
+            FileAccess.Read,
+            FileShare.Read,
+            bufferSize: 0,
+            FileOptions.SequentialScan
+        );
         try
         {
             return new BackupFile(stream, path);
@@ -59,7 +68,8 @@ public sealed class BackupFile : IDisposable
     /// Returns a node of the checkpoint's page table (<see cref="PageName.NodeBytes"/> bytes), or an empty array if the backup
     /// does not contain it.
     /// </summary>
-    internal byte[] NodeOf(ShardId shard, int level, uint number) => _shards[shard.Value].Nodes.GetValueOrDefault((level, number), []);
+    internal byte[] NodeOf(ShardId shard, int level, uint number) =>
+        _shards[shard.Value].Nodes.GetValueOrDefault((level, number), []);
 
     /// <summary>
     /// Reads a shard's pages again and passes each with the name it has in the checkpoint. If a page number occurs several times,
@@ -73,15 +83,19 @@ public sealed class BackupFile : IDisposable
             _stream.Position = position;
             ReadRecords(Next(), (place, content) =>
             {
-                if (place.Level > 0 || NodeOf(shard, 1, place.Number / PagesPerLeaf) is not { Length: > 0 } leaf) return;
-                ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(leaf.AsSpan((int)(place.Number % PagesPerLeaf) * sizeof(ulong)));
+                if (place.Level > 0 || NodeOf(shard, 1, place.Number / PagesPerLeaf) is not { Length: > 0 } leaf)
+                    return;
+                ulong hash = BinaryPrimitives.ReadUInt64LittleEndian(
+                    leaf.AsSpan((int)(place.Number % PagesPerLeaf) * sizeof(ulong))
+                );
                 handler(new PageName(0, place.Number, hash), content);
             });
         }
     }
 
     /// <summary>Creates the exception for a backup that has valid checksums but does not contain a valid state.</summary>
-    internal BackupCorruptException InvalidState() => new($"'{_name}' does not contain a state that this version of raftqueue can read.");
+    internal BackupCorruptException InvalidState() =>
+        new($"'{_name}' does not contain a state that this version of raftqueue can read.");
 
     private BackupCorruptException Corrupt(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
 
@@ -89,38 +103,52 @@ public sealed class BackupFile : IDisposable
     {
         clusterId = "";
         shards = 0;
-        if (_stream.ReadAtLeast(_block.AsSpan(0, BackupBlock.HeaderBytes), BackupBlock.HeaderBytes, throwOnEndOfStream: false) < BackupBlock.HeaderBytes) return false;
-        if (!BackupBlock.TryRead(_block, out BackupBlock block) || block.Kind != BackupBlock.Kinds.Head) return false;
+        if (
+            _stream.ReadAtLeast(_block.AsSpan(0, BackupBlock.HeaderBytes), BackupBlock.HeaderBytes, throwOnEndOfStream: false)
+            < BackupBlock.HeaderBytes
+        )
+            return false;
+        if (!BackupBlock.TryRead(_block, out BackupBlock block) || block.Kind != BackupBlock.Kinds.Head)
+            return false;
         _stream.Position = 0;
         Next();
         var reader = new MessagePackReader(PayloadOf(block));
-        bool isRead = reader.TryReadArrayHeader(out int fields) & fields >= 3 & reader.TryReadInt32(out int format)
-            & reader.TryReadText(out string? text) & reader.TryReadInt32(out shards);
+        bool isRead =
+            reader.TryReadArrayHeader(out int fields)
+            & fields >= 3
+            & reader.TryReadInt32(out int format)
+            & reader.TryReadText(out string? text)
+            & reader.TryReadInt32(out shards);
         clusterId = text ?? "";
         return isRead && format == BackupWriter.Format && shards is > 0 and <= ushort.MaxValue + 1;
     }
 
     private void ReadShards(int count)
     {
-        for (int shard = 0; shard < count; shard++) _shards.Add(new StoredShard());
-        for (int checkpoints = 0; checkpoints < count;)
+        for (int shard = 0; shard < count; shard++)
+            _shards.Add(new StoredShard());
+        for (int checkpoints = 0; checkpoints < count; )
         {
             long position = _stream.Position;
             BackupBlock block = Next();
-            if (block.Shard.Value >= count) throw Corrupt(position);
+            if (block.Shard.Value >= count)
+                throw Corrupt(position);
             StoredShard shard = _shards[block.Shard.Value];
             if (block.Kind == BackupBlock.Kinds.Checkpoint)
             {
                 shard.Checkpoint = CheckpointInfoCodec.Decode(PayloadOf(block)) ?? throw Corrupt(position);
-                if (block.Shard.Value != checkpoints++ || shard.Checkpoint.Info.Shard != block.Shard) throw Corrupt(position);
+                if (block.Shard.Value != checkpoints++ || shard.Checkpoint.Info.Shard != block.Shard)
+                    throw Corrupt(position);
                 continue;
             }
 
-            if (block.Kind != BackupBlock.Kinds.Pages || checkpoints > 0) throw Corrupt(position);
+            if (block.Kind != BackupBlock.Kinds.Pages || checkpoints > 0)
+                throw Corrupt(position);
             shard.Blocks.Add(position);
             ReadRecords(block, (place, content) =>
             {
-                if (place.Level > 0) shard.Nodes[place] = content.ToArray();
+                if (place.Level > 0)
+                    shard.Nodes[place] = content.ToArray();
             });
         }
     }
@@ -130,11 +158,16 @@ public sealed class BackupFile : IDisposable
         ReadOnlySpan<byte> payload = PayloadOf(block);
         while (!payload.IsEmpty)
         {
-            if (payload.Length < BackupBlock.PagePrefixBytes) throw Corrupt(_stream.Position);
-            var place = (Level: BinaryPrimitives.ReadInt32LittleEndian(payload), Number: BinaryPrimitives.ReadUInt32LittleEndian(payload[sizeof(int)..]));
+            if (payload.Length < BackupBlock.PagePrefixBytes)
+                throw Corrupt(_stream.Position);
+            var place = (
+                Level: BinaryPrimitives.ReadInt32LittleEndian(payload),
+                Number: BinaryPrimitives.ReadUInt32LittleEndian(payload[sizeof(int)..])
+            );
             int length = new PageName(place.Level, place.Number, 0).ContentBytes;
             payload = payload[BackupBlock.PagePrefixBytes..];
-            if (payload.Length < length) throw Corrupt(_stream.Position);
+            if (payload.Length < length)
+                throw Corrupt(_stream.Position);
             handler(place, payload[..length]);
             payload = payload[length..];
         }
@@ -147,14 +180,16 @@ public sealed class BackupFile : IDisposable
     {
         long position = _stream.Position;
         Read(0, BackupBlock.HeaderBytes);
-        if (!BackupBlock.TryRead(_block, out BackupBlock block)) throw Corrupt(position);
+        if (!BackupBlock.TryRead(_block, out BackupBlock block))
+            throw Corrupt(position);
         Read(BackupBlock.HeaderBytes, block.Length);
         return block.IsIntact(_block) ? block : throw Corrupt(position);
     }
 
     private void Read(int at, int count)
     {
-        if (_stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false) == count) return;
+        if (_stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false) == count)
+            return;
         throw new BackupCorruptException($"'{_name}' is incomplete: it ends after {_stream.Length} bytes. Use another backup.");
     }
 

@@ -23,17 +23,21 @@ public static class BackupRestore
         if (backup.Shards != options.Shards)
         {
             throw new NodeStartException(
-                $"RaftQueue:Shards is {options.Shards}, but the backup is from a cluster with {backup.Shards}. The numbers must match because queues are assigned to shards by name.");
+                $"RaftQueue:Shards is {options.Shards}, but the backup is from a cluster with {backup.Shards}. "
+                    + $"The numbers must match because queues are assigned to shards by name."
+            );
         }
 
         string directory = options.DataDirectory;
         disk.CreateDirectory(directory);
         using IDisposable? directoryLock = (disk as SystemDisk)?.LockDirectory(directory);
-        if (!StateMark.TryCreate(disk, directory, MarkerFileName)) throw new IOException($"the disk that holds '{directory}' is full.");
+        if (!StateMark.TryCreate(disk, directory, MarkerFileName))
+            throw new IOException($"the disk that holds '{directory}' is full.");
         OpenedDirectory.OpenIdentity(options, disk, random);
         OpenedDirectory.OpenLog(options, disk, clock).Dispose();
         long jobs = 0;
-        for (int shard = 0; shard < options.Shards; shard++) jobs += RestoreShard(backup, new ShardId((ushort)shard), directory, disk);
+        for (int shard = 0; shard < options.Shards; shard++)
+            jobs += RestoreShard(backup, new ShardId((ushort)shard), directory, disk);
         disk.Delete(Path.Combine(directory, MarkerFileName));
         disk.SyncDirectory(directory);
         return jobs;
@@ -42,8 +46,12 @@ public static class BackupRestore
     /// <summary>Throws <see cref="NodeStartException"/> if <see cref="Run"/> was interrupted in this directory.</summary>
     internal static void RequireFinished(IDisk disk, string directory)
     {
-        if (!disk.FileExists(Path.Combine(directory, MarkerFileName))) return;
-        throw new NodeStartException($"DataDirectory '{directory}' contains a partial backup because 'raftqueue restore' was interrupted. Empty the directory and run the command again.");
+        if (!disk.FileExists(Path.Combine(directory, MarkerFileName)))
+            return;
+        throw new NodeStartException(
+            $"DataDirectory '{directory}' contains a partial backup because 'raftqueue restore' was interrupted. "
+                + $"Empty the directory and run the command again."
+        );
     }
 
     private static long RestoreShard(BackupFile backup, ShardId shard, string directory, IDisk disk)
@@ -54,12 +62,12 @@ public static class BackupRestore
         using (CheckpointInstaller installer = file.BeginInstall(verifyOwn: false))
         {
             Fill(installer, backup, shard);
-            while (installer.Outcome == CheckpointOutcome.Writing && installer.AssembleNext())
-            {
-            }
+            while (installer.Outcome == CheckpointOutcome.Writing && installer.AssembleNext()) { }
 
-            if (installer.Outcome == CheckpointOutcome.DiskFull) throw new IOException($"the disk that holds '{directory}' is full.");
-            if (installer.Outcome != CheckpointOutcome.Ready || !InstallCheckpointJob.MatchesAnnouncedState(installer)) throw backup.InvalidState();
+            if (installer.Outcome == CheckpointOutcome.DiskFull)
+                throw new IOException($"the disk that holds '{directory}' is full.");
+            if (installer.Outcome != CheckpointOutcome.Ready || !InstallCheckpointJob.MatchesAnnouncedState(installer))
+                throw backup.InvalidState();
             installer.Commit();
         }
 
@@ -77,11 +85,10 @@ public static class BackupRestore
         {
             state.Store.SkipNumbersAfterRestore();
             using CheckpointWriter writer = file.BeginWrite(state.Pages.Freeze(info with { Index = state.Store.AppliedIndex }));
-            while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce())
-            {
-            }
+            while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce()) { }
 
-            if (writer.Outcome != CheckpointOutcome.Ready) throw new IOException($"the state could not be written: {writer.Outcome}.");
+            if (writer.Outcome != CheckpointOutcome.Ready)
+                throw new IOException($"the state could not be written: {writer.Outcome}.");
             writer.Commit();
             return state.Store.JobCount;
         }
@@ -90,9 +97,7 @@ public static class BackupRestore
     /// <summary>Installs the checkpoint in the same way as one from a peer, with the backup as the source.</summary>
     private static void Fill(CheckpointInstaller installer, BackupFile backup, ShardId shard)
     {
-        while (installer.VerifyNext())
-        {
-        }
+        while (installer.VerifyNext()) { }
 
         OfferedCheckpoint checkpoint = backup.CheckpointOf(shard);
         installer.SetTarget(checkpoint.Info with { Membership = [] }, checkpoint.RootHash, checkpoint.Pages);
@@ -101,12 +106,14 @@ public static class BackupRestore
         {
             foreach (PageName name in names.AsSpan(0, count))
             {
-                if (name.Level > 0 && !installer.Accept(name, backup.NodeOf(shard, name.Level, name.Number))) throw backup.InvalidState();
+                if (name.Level > 0 && !installer.Accept(name, backup.NodeOf(shard, name.Level, name.Number)))
+                    throw backup.InvalidState();
             }
         }
 
         // A page that the installer rejects here is superseded by a later version in the backup.
         backup.ReadPages(shard, (page, content) => installer.Accept(page, content));
-        if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll) throw backup.InvalidState();
+        if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll)
+            throw backup.InvalidState();
     }
 }

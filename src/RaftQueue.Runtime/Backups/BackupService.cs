@@ -14,20 +14,28 @@ internal sealed class BackupService(NodeParts parts)
 
     /// <inheritdoc cref="Node.WriteBackupAsync"/>
     public async Task<NotAppliedReason> WriteAsync(
-        Stream to, Action<(ShardId Shard, LogIndex Index)[]>? onStart, CancellationToken cancellationToken)
+        Stream to,
+        Action<(ShardId Shard, LogIndex Index)[]>? onStart,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            if (Interlocked.Increment(ref _running) > MaxRunning) return NotAppliedReason.Overloaded;
+            if (Interlocked.Increment(ref _running) > MaxRunning)
+                return NotAppliedReason.Overloaded;
             var cutter = new BackupCutter(parts);
             var writer = new BackupWriter(parts.Shared, parts.Replica.Delays, to);
             for (int cuts = 0; cuts < MaxCuts; cuts++)
             {
                 using BackupCut? cut = await cutter.TakeAsync(cancellationToken).ConfigureAwait(false);
-                if (cut is null && cuts == 0) return cutter.Failure;
-                if (cut is null) throw new IOException($"the backup cannot take newer checkpoints: {cutter.Failure}");
-                if (cuts == 0) onStart?.Invoke(cut.Positions());
-                if (await writer.TryWriteAsync(cut, cancellationToken).ConfigureAwait(false)) return NotAppliedReason.None;
+                if (cut is null && cuts == 0)
+                    return cutter.Failure;
+                if (cut is null)
+                    throw new IOException($"the backup cannot take newer checkpoints: {cutter.Failure}");
+                if (cuts == 0)
+                    onStart?.Invoke(cut.Positions());
+                if (await writer.TryWriteAsync(cut, cancellationToken).ConfigureAwait(false))
+                    return NotAppliedReason.None;
             }
 
             throw new IOException("the state changes faster than the backup is read");

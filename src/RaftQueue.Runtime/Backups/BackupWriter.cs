@@ -23,7 +23,9 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     private readonly PageName[] _names = new PageName[PagesPerBlock];
     private readonly bool[] _found = new bool[PagesPerBlock];
     private readonly byte[] _contents = new byte[PagesPerBlock * PageName.PageBytes];
-    private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + (PagesPerBlock * (BackupBlock.PagePrefixBytes + PageName.PageBytes))];
+    private readonly byte[] _block = new byte[
+        BackupBlock.HeaderBytes + (PagesPerBlock * (BackupBlock.PagePrefixBytes + PageName.PageBytes))
+    ];
 
     /// <summary>The hash of the most recently written content, by shard and page number.</summary>
     private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
@@ -35,13 +37,15 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     /// <summary>Returns true when the backup is complete, and false if it has to continue with a newer cut.</summary>
     public async Task<bool> TryWriteAsync(BackupCut cut, CancellationToken cancellationToken)
     {
-        if (!_hasHeader) await WriteBlockAsync(BackupBlock.Kinds.Head, EncodeHeader(), cancellationToken).ConfigureAwait(false);
+        if (!_hasHeader)
+            await WriteBlockAsync(BackupBlock.Kinds.Head, EncodeHeader(), cancellationToken).ConfigureAwait(false);
         _hasHeader = true;
         for (int shard = 0; shard < _written.Length; shard++)
         {
             _shard = new ShardId((ushort)shard);
             var root = PageName.Root(cut.CheckpointOf(_shard).RootHash);
-            if (!await TryWriteAsync(cut[_shard]!, root, cancellationToken).ConfigureAwait(false)) return false;
+            if (!await TryWriteAsync(cut[_shard]!, root, cancellationToken).ConfigureAwait(false))
+                return false;
         }
 
         for (int shard = 0; shard < _written.Length; shard++)
@@ -70,23 +74,29 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     private async Task<bool> TryWriteAsync(ITransferReader reader, PageName parent, CancellationToken cancellationToken)
     {
         _names[0] = parent;
-        if (!TryRead(reader, 1, out int bytes)) return false;
+        if (!TryRead(reader, 1, out int bytes))
+            return false;
         ulong[] children = MemoryMarshal.Cast<byte, ulong>(_contents.AsSpan(0, PageName.NodeBytes)).ToArray();
         await WriteBlockAsync(BackupBlock.Kinds.Pages, bytes, cancellationToken).ConfigureAwait(false);
         int count = 0;
         for (int i = 0; i < children.Length; i++)
         {
-            if (children[i] == 0) continue;
+            if (children[i] == 0)
+                continue;
             var name = new PageName(parent.Level - 1, (parent.Number * (uint)children.Length) + (uint)i, children[i]);
             if (name.Level > 0)
             {
-                if (!await TryWriteAsync(reader, name, cancellationToken).ConfigureAwait(false)) return false;
+                if (!await TryWriteAsync(reader, name, cancellationToken).ConfigureAwait(false))
+                    return false;
                 continue;
             }
 
-            if (!IsWritten(name)) _names[count++] = name;
-            if (count < PagesPerBlock) continue;
-            if (!await TryWritePagesAsync(reader, count, cancellationToken).ConfigureAwait(false)) return false;
+            if (!IsWritten(name))
+                _names[count++] = name;
+            if (count < PagesPerBlock)
+                continue;
+            if (!await TryWritePagesAsync(reader, count, cancellationToken).ConfigureAwait(false))
+                return false;
             count = 0;
         }
 
@@ -95,16 +105,19 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
 
     private async Task<bool> TryWritePagesAsync(ITransferReader reader, int count, CancellationToken cancellationToken)
     {
-        if (!TryRead(reader, count, out int bytes)) return false;
+        if (!TryRead(reader, count, out int bytes))
+            return false;
         await WriteBlockAsync(BackupBlock.Kinds.Pages, bytes, cancellationToken).ConfigureAwait(false);
-        foreach (PageName page in _names.AsSpan(0, count)) _written[_shard.Value][page.Number] = page.Hash;
+        foreach (PageName page in _names.AsSpan(0, count))
+            _written[_shard.Value][page.Number] = page.Hash;
         return true;
     }
 
     private bool IsWritten(in PageName page)
     {
         ref ulong[] written = ref _written[_shard.Value];
-        if (page.Number >= written.Length) Array.Resize(ref written, Math.Max((int)page.Number + 1, written.Length * 2));
+        if (page.Number >= written.Length)
+            Array.Resize(ref written, Math.Max((int)page.Number + 1, written.Length * 2));
         return written[page.Number] == page.Hash;
     }
 
@@ -115,8 +128,10 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     private bool TryRead(ITransferReader reader, int count, out int bytes)
     {
         bytes = 0;
-        if (!reader.TryRead(_names.AsSpan(0, count), _found.AsSpan(0, count), _contents, out _)) return false;
-        if (_found.AsSpan(0, count).Contains(false)) throw new IOException($"shard {_shard}: a checkpoint page on this node's disk is corrupt");
+        if (!reader.TryRead(_names.AsSpan(0, count), _found.AsSpan(0, count), _contents, out _))
+            return false;
+        if (_found.AsSpan(0, count).Contains(false))
+            throw new IOException($"shard {_shard}: a checkpoint page on this node's disk is corrupt");
         ReadOnlySpan<byte> contents = _contents;
         foreach (PageName name in _names.AsSpan(0, count))
         {
@@ -145,6 +160,7 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
         await output.WriteAsync(_block.AsMemory(0, bytes), cancellationToken).ConfigureAwait(false);
         long now = node.Clock.MonotonicMicroseconds;
         _busyUntilMicroseconds = Math.Max(_busyUntilMicroseconds, now) + (bytes * 1_000_000L / TransferLimits.BytesPerSecond);
-        if (_busyUntilMicroseconds - now > BurstMs * 1000) await delays.WaitAsync(BurstMs / 2, cancellationToken).ConfigureAwait(false);
+        if (_busyUntilMicroseconds - now > BurstMs * 1000)
+            await delays.WaitAsync(BurstMs / 2, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -17,12 +17,14 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private const int ReservedSegments = 2;
 
     private readonly Lock _gate = new();
+
     // guards the marker files; taken rarely, also by the thread that stops the process
     private readonly Lock _marking = new();
     private readonly HashSet<(ShardId Shard, StateMark Mark)> _found = []; // problems found since the process started
     private readonly HashSet<(ShardId Shard, StateMark Mark)> _marked = []; // the subset of _found that has a marker file
     private readonly CheckpointFile?[] _files = new CheckpointFile?[options.Shards];
     private readonly bool[] _needRepair = new bool[options.Shards];
+
     // true until the state has been compared
     private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
     private readonly LogIndex?[] _replayFrom = new LogIndex?[options.Shards];
@@ -48,19 +50,22 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>Returns the page cache options for a shard.</summary>
-    public PageStoreOptions StoreOptions(ShardId shard) => new()
-    {
-        MaxResidentPages = options.ResidentPagesPerShard ?? SharedPages(),
-        Microseconds = () => clock.MonotonicMicroseconds,
-        OnUnreadable = exception =>
+    public PageStoreOptions StoreOptions(ShardId shard) =>
+        new()
         {
-            log.Error(
-                $"shard {shard}: a state page cannot be read; stopping the node. The next start verifies the entire checkpoint and,"
-                + " if no local checkpoint is intact, fetches the corrupt pages from a peer",
-                exception);
-            TryMark(shard, StateMark.Corrupt);
-        },
-    };
+            MaxResidentPages = options.ResidentPagesPerShard ?? SharedPages(),
+            Microseconds = () => clock.MonotonicMicroseconds,
+            OnUnreadable = exception =>
+            {
+                log.Error(
+                    $"shard {shard}: a state page cannot be read; stopping the node. "
+                        + $"The next start verifies the entire checkpoint and,"
+                        + " if no local checkpoint is intact, fetches the corrupt pages from a peer",
+                    exception
+                );
+                TryMark(shard, StateMark.Corrupt);
+            },
+        };
 
     /// <summary>Opens a shard's file, closing the previous instance.</summary>
     public CheckpointFile Open(ShardId shard)
@@ -68,7 +73,11 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         lock (_gate)
         {
             _files[shard.Value]?.Dispose();
-            var checkpointOptions = new CheckpointOptions { LogReserveBytes = ReservedSegments * options.WalSegmentBytes, Shards = options.Shards };
+            var checkpointOptions = new CheckpointOptions
+            {
+                LogReserveBytes = ReservedSegments * options.WalSegmentBytes,
+                Shards = options.Shards,
+            };
             return _files[shard.Value] = CheckpointFile.OpenOrCreate(disk, PathOf(shard), checkpointOptions);
         }
     }
@@ -79,13 +88,15 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public bool NeedsRepair(ShardId shard)
     {
-        lock (_gate) return _needRepair[shard.Value];
+        lock (_gate)
+            return _needRepair[shard.Value];
     }
 
     /// <inheritdoc cref="NeedsRepair"/>
     public void SetNeedsRepair(ShardId shard)
     {
-        lock (_gate) _needRepair[shard.Value] = true;
+        lock (_gate)
+            _needRepair[shard.Value] = true;
     }
 
     /// <summary>
@@ -97,7 +108,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         lock (_marking)
         {
             _found.Add((shard, mark));
-            if (_marked.Contains((shard, mark))) return true;
+            if (_marked.Contains((shard, mark)))
+                return true;
             if (!mark.TrySet(disk, DirectoryOf(shard)))
             {
                 log.Error($"shard {shard}: cannot create {mark.PathIn(DirectoryOf(shard))}: the disk is full");
@@ -134,14 +146,18 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             clearsReplay = _agreedSince[shard.Value] || _needRepair[shard.Value];
             _needRepair[shard.Value] = false;
             _agreedSince[shard.Value] = false;
-            if (clearsReplay) _replayFrom[shard.Value] = null;
+            if (clearsReplay)
+                _replayFrom[shard.Value] = null;
         }
 
         lock (_marking)
         {
-            if (clearsReplay) ReplayMarker.Clear(disk, DirectoryOf(shard));
-            if (!_found.Contains((shard, StateMark.Repair))) StateMark.Repair.Clear(disk, DirectoryOf(shard));
-            if (!_found.Contains((shard, StateMark.Corrupt))) StateMark.Corrupt.Clear(disk, DirectoryOf(shard));
+            if (clearsReplay)
+                ReplayMarker.Clear(disk, DirectoryOf(shard));
+            if (!_found.Contains((shard, StateMark.Repair)))
+                StateMark.Repair.Clear(disk, DirectoryOf(shard));
+            if (!_found.Contains((shard, StateMark.Corrupt)))
+                StateMark.Corrupt.Clear(disk, DirectoryOf(shard));
         }
     }
 
@@ -152,10 +168,12 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     public bool Begin(ShardId shard, LogIndex agreed)
     {
         LogIndex? replayFrom = ReplayMarker.Read(disk, DirectoryOf(shard));
-        lock (_gate) _replayFrom[shard.Value] = replayFrom;
+        lock (_gate)
+            _replayFrom[shard.Value] = replayFrom;
         CheckpointFile file = this[shard];
         file.Agreed = agreed;
-        if (replayFrom is not { } index) return false;
+        if (replayFrom is not { } index)
+            return false;
         file.RollBackTo(LogIndex.Max(agreed, index));
         file.Agreed = file.Newest?.Index ?? LogIndex.Zero;
         return true;
@@ -167,7 +185,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public bool HasReplayed(ShardId shard)
     {
-        lock (_gate) return _replayFrom[shard.Value] is not null;
+        lock (_gate)
+            return _replayFrom[shard.Value] is not null;
     }
 
     /// <summary>
@@ -176,8 +195,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public bool TryMarkForReplay(ShardId shard)
     {
-        if (HasReplayed(shard)) return false;
-        lock (_marking) return ReplayMarker.TrySet(disk, DirectoryOf(shard), this[shard].Agreed);
+        if (HasReplayed(shard))
+            return false;
+        lock (_marking)
+            return ReplayMarker.TrySet(disk, DirectoryOf(shard), this[shard].Agreed);
     }
 
     /// <summary>
@@ -190,14 +211,16 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         lock (_gate)
         {
             _agreedSince[shard.Value] |= _replayFrom[shard.Value] < index;
-            if (_files[shard.Value] is { } file && index > file.Agreed) file.Agreed = index;
+            if (_files[shard.Value] is { } file && index > file.Agreed)
+                file.Agreed = index;
         }
     }
 
     /// <summary>Returns whether a checkpoint is one of the two that the file retains even without an open reader.</summary>
     public bool Retains(ShardId shard, LogIndex index)
     {
-        lock (_gate) return _files[shard.Value] is { } file && (file.Newest?.Index == index || file.Older?.Index == index);
+        lock (_gate)
+            return _files[shard.Value] is { } file && (file.Newest?.Index == index || file.Older?.Index == index);
     }
 
     /// <summary>
@@ -206,32 +229,37 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     /// </summary>
     public void SetInDoubt(ShardId shard, bool inDoubt)
     {
-        lock (_gate) _inDoubt[shard.Value] = inDoubt;
+        lock (_gate)
+            _inDoubt[shard.Value] = inDoubt;
     }
 
     /// <summary>Returns the value last passed to <see cref="SetInDoubt"/>. Thread-safe.</summary>
     public bool IsInDoubt(ShardId shard)
     {
-        lock (_gate) return _inDoubt[shard.Value];
+        lock (_gate)
+            return _inDoubt[shard.Value];
     }
 
     /// <summary>Opens a shard's newest checkpoint for a peer. Returns null if there is none or the state is in doubt.</summary>
     public CheckpointReader? OpenReader(ShardId shard)
     {
-        lock (_gate) return _inDoubt[shard.Value] ? null : _files[shard.Value]?.OpenReader();
+        lock (_gate)
+            return _inDoubt[shard.Value] ? null : _files[shard.Value]?.OpenReader();
     }
 
     /// <summary>Opens a shard's newest checkpoint for local use, even if the state is in doubt.</summary>
     public CheckpointReader? OpenOwnReader(ShardId shard)
     {
-        lock (_gate) return _files[shard.Value]?.OpenReader();
+        lock (_gate)
+            return _files[shard.Value]?.OpenReader();
     }
 
     public void Dispose()
     {
         lock (_gate)
         {
-            foreach (CheckpointFile? file in _files) file?.Dispose();
+            foreach (CheckpointFile? file in _files)
+                file?.Dispose();
         }
     }
 

@@ -33,13 +33,21 @@ internal static class CheckpointInfoCodec
     public static OfferedCheckpoint? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new MessagePackReader(bytes);
-        bool read = reader.TryReadArrayHeader(out int fields) & fields >= FieldCount
-            & reader.TryReadInt32(out int shard) & reader.TryReadInt64(out long index) & reader.TryReadInt64(out long term)
-            & reader.TryReadInt64(out long timestampMs) & reader.TryReadUInt64(out ulong stateHash)
+        bool read =
+            reader.TryReadArrayHeader(out int fields)
+            & fields >= FieldCount
+            & reader.TryReadInt32(out int shard)
+            & reader.TryReadInt64(out long index)
+            & reader.TryReadInt64(out long term)
+            & reader.TryReadInt64(out long timestampMs)
+            & reader.TryReadUInt64(out ulong stateHash)
             & reader.TryReadBinary(out ReadOnlySpan<byte> membership)
-            & reader.TryReadUInt64(out ulong rootHash) & reader.TryReadInt64(out long pages);
-        if (!read || shard is < 0 or > ushort.MaxValue || index <= 0 || term <= 0) return null;
-        if (membership.Length > CheckpointInfo.MaxMembershipBytes) return null;
+            & reader.TryReadUInt64(out ulong rootHash)
+            & reader.TryReadInt64(out long pages);
+        if (!read || shard is < 0 or > ushort.MaxValue || index <= 0 || term <= 0)
+            return null;
+        if (membership.Length > CheckpointInfo.MaxMembershipBytes)
+            return null;
         var info = new CheckpointInfo
         {
             Shard = new ShardId((ushort)shard),

@@ -38,8 +38,10 @@ internal sealed class MarkCorruptJob(CheckpointLoop loop, CheckpointFiles files,
 
     public long RunSlice(long nowMicroseconds)
     {
-        if (_retryAt <= nowMicroseconds) _retryAt = null;
-        if (files.TryMark(shard, StateMark.Corrupt) || _retryAt is not null) return ILoopBody.Never;
+        if (_retryAt <= nowMicroseconds)
+            _retryAt = null;
+        if (files.TryMark(shard, StateMark.Corrupt) || _retryAt is not null)
+            return ILoopBody.Never;
         _retryAt = nowMicroseconds + RetryMicroseconds;
         loop.PostLater(this, _retryAt.Value);
         return ILoopBody.Never;

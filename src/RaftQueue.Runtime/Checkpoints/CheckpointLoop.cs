@@ -59,21 +59,27 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         {
             // These jobs run between the slices of a long job. Otherwise eviction would have to wait for the disk itself, and a
             // marker might not be written before the process dies.
-            if (job is MaintainPagesJob or MarkCorruptJob) job.RunSlice(now);
-            else _jobs.Enqueue(job);
+            if (job is MaintainPagesJob or MarkCorruptJob)
+                job.RunSlice(now);
+            else
+                _jobs.Enqueue(job);
         }
 
         for (int i = _scheduled.Count - 1; i >= 0; i--)
         {
-            if (_scheduled[i].At > now) continue;
+            if (_scheduled[i].At > now)
+                continue;
             _jobs.Enqueue(_scheduled[i].Job);
             _scheduled.RemoveAt(i);
         }
 
-        if (!_jobs.TryPeek(out ICheckpointJob? current)) return NextScheduledTime();
-        if (now < _pausedUntil) return _pausedUntil;
+        if (!_jobs.TryPeek(out ICheckpointJob? current))
+            return NextScheduledTime();
+        if (now < _pausedUntil)
+            return _pausedUntil;
         long next = current.RunSlice(now);
-        if (next != ILoopBody.Never) return _pausedUntil = next;
+        if (next != ILoopBody.Never)
+            return _pausedUntil = next;
         _pausedUntil = 0;
         _jobs.Dequeue();
         return _jobs.Count > 0 ? 0 : NextScheduledTime();

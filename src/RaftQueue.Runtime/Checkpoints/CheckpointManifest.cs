@@ -23,23 +23,33 @@ internal static class CheckpointManifest
     public static bool TryAdd(CheckpointFiles files, ShardId shard, CheckpointInfo info)
     {
         string path = PathIn(files.DirectoryOf(shard));
-        if (!TryAllocate(files.Disk, path, out bool isNew)) return false;
+        if (!TryAllocate(files.Disk, path, out bool isNew))
+            return false;
         using IDiskFile file = files.Disk.Open(path, create: false);
         CheckpointInfo? first = ReadSlot(file, 0);
         CheckpointInfo? second = ReadSlot(file, 1);
         int slot = first is not null && (second is null || second.Index < first.Index) ? 1 : 0;
         file.WriteAt(slot * SlotBytes, Encode(info));
         file.DataSync();
-        if (isNew) files.Disk.SyncDirectory(files.DirectoryOf(shard));
+        if (isNew)
+            files.Disk.SyncDirectory(files.DirectoryOf(shard));
         return true;
     }
 
     /// <summary>Returns the recorded checkpoints, newest first, or an empty list if the file is missing or unreadable.</summary>
     public static IReadOnlyList<CheckpointInfo> Read(IDisk disk, string shardDirectory)
     {
-        if (!disk.FileExists(PathIn(shardDirectory))) return [];
+        if (!disk.FileExists(PathIn(shardDirectory)))
+            return [];
         using IDiskFile file = disk.Open(PathIn(shardDirectory), create: false);
-        return [.. Enumerable.Range(0, SlotCount).Select(slot => ReadSlot(file, slot)).OfType<CheckpointInfo>().OrderByDescending(info => info.Index)];
+        return
+        [
+            .. Enumerable
+                .Range(0, SlotCount)
+                .Select(slot => ReadSlot(file, slot))
+                .OfType<CheckpointInfo>()
+                .OrderByDescending(info => info.Index),
+        ];
     }
 
     public static string PathIn(string shardDirectory) => Path.Combine(shardDirectory, "names");
@@ -50,7 +60,8 @@ internal static class CheckpointManifest
         try
         {
             using IDiskFile file = disk.Open(path, create: true);
-            if (file.Length < SlotCount * SlotBytes) file.Allocate(SlotCount * SlotBytes);
+            if (file.Length < SlotCount * SlotBytes)
+                file.Allocate(SlotCount * SlotBytes);
             return true;
         }
         catch (DiskException full) when (full.IsDiskFull)
@@ -73,9 +84,13 @@ internal static class CheckpointManifest
     private static CheckpointInfo? ReadSlot(IDiskFile file, int slot)
     {
         byte[] bytes = new byte[SlotBytes];
-        if (file.ReadAt(slot * SlotBytes, bytes) < SlotBytes) return null;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Crc32C.Compute(bytes.AsSpan(sizeof(uint)))) return null;
+        if (file.ReadAt(slot * SlotBytes, bytes) < SlotBytes)
+            return null;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Crc32C.Compute(bytes.AsSpan(sizeof(uint))))
+            return null;
         int length = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(sizeof(uint)));
-        return length is > 0 and <= SlotBytes - HeaderBytes ? CheckpointInfoCodec.Decode(bytes.AsSpan(HeaderBytes, length))?.Info : null;
+        return length is > 0 and <= SlotBytes - HeaderBytes
+            ? CheckpointInfoCodec.Decode(bytes.AsSpan(HeaderBytes, length))?.Info
+            : null;
     }
 }

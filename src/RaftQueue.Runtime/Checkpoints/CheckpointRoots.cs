@@ -27,7 +27,8 @@ internal sealed class CheckpointRoots
     /// <summary>Records a checkpoint that a voter reported.</summary>
     public void AddReported(NodeId voter, LogIndex index, ulong root)
     {
-        if (!_reported.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots)) _reported.Add(voter, roots = []);
+        if (!_reported.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots))
+            _reported.Add(voter, roots = []);
         Put(roots, index, root);
     }
 
@@ -36,7 +37,8 @@ internal sealed class CheckpointRoots
     {
         foreach (NodeId peer in _reported.Keys.ToList())
         {
-            if (!voters.Any(voter => voter.Id == peer)) _reported.Remove(peer);
+            if (!voters.Any(voter => voter.Id == peer))
+                _reported.Remove(peer);
         }
     }
 
@@ -51,8 +53,10 @@ internal sealed class CheckpointRoots
         {
             (LogIndex index, ulong root) = _own[position];
             HashVerdict verdict = VotesAt(index).Evaluate(self, root, voters);
-            if (verdict == HashVerdict.Agreed) Agreed = index;
-            else if (verdict > worst.Verdict) worst = (verdict, index, root);
+            if (verdict == HashVerdict.Agreed)
+                Agreed = index;
+            else if (verdict > worst.Verdict)
+                worst = (verdict, index, root);
         }
 
         return worst;
@@ -68,7 +72,8 @@ internal sealed class CheckpointRoots
     public LogIndex HeldByAll(IEnumerable<NodeId> others)
     {
         LogIndex held = NewestOf(_own);
-        foreach (NodeId voter in others) held = LogIndex.Min(held, NewestOf(_reported.GetValueOrDefault(voter)));
+        foreach (NodeId voter in others)
+            held = LogIndex.Min(held, NewestOf(_reported.GetValueOrDefault(voter)));
         return held;
     }
 
@@ -76,8 +81,14 @@ internal sealed class CheckpointRoots
     /// Returns whether voters reported different roots for a position that this node skipped, above the newest agreed one. This
     /// node does not know which is correct, but a checkpoint of its own could break the tie.
     /// </summary>
-    public bool OthersDiffer() => _reported.Values.SelectMany(roots => roots).Any(reported =>
-        reported.Index > Agreed && !_own.Exists(own => own.Index == reported.Index) && VotesAt(reported.Index).AnyDiffers(reported.Root));
+    public bool OthersDiffer() =>
+        _reported
+            .Values.SelectMany(roots => roots)
+            .Any(reported =>
+                reported.Index > Agreed
+                && !_own.Exists(own => own.Index == reported.Index)
+                && VotesAt(reported.Index).AnyDiffers(reported.Root)
+            );
 
     /// <summary>
     /// Returns whether voters reported a position that this node skipped, and no majority agrees on that position or a later one.
@@ -90,15 +101,19 @@ internal sealed class CheckpointRoots
         LogIndex open = LogIndex.Zero;
         foreach ((LogIndex index, _) in _reported.Values.SelectMany(roots => roots))
         {
-            if (index <= decided || _own.Exists(own => own.Index == index)) continue;
-            if (VotesAt(index).HaveMajority(voters)) decided = index;
-            else open = LogIndex.Max(open, index);
+            if (index <= decided || _own.Exists(own => own.Index == index))
+                continue;
+            if (VotesAt(index).HaveMajority(voters))
+                decided = index;
+            else
+                open = LogIndex.Max(open, index);
         }
 
         return open > decided;
     }
 
-    private static LogIndex NewestOf(List<(LogIndex Index, ulong Root)>? roots) => roots is { Count: > 0 } ? roots[^1].Index : LogIndex.Zero;
+    private static LogIndex NewestOf(List<(LogIndex Index, ulong Root)>? roots) =>
+        roots is { Count: > 0 } ? roots[^1].Index : LogIndex.Zero;
 
     private HashVotes VotesAt(LogIndex index)
     {
@@ -107,7 +122,8 @@ internal sealed class CheckpointRoots
         {
             foreach ((LogIndex reported, ulong root) in roots)
             {
-                if (reported == index) votes.Add(voter, root);
+                if (reported == index)
+                    votes.Add(voter, root);
             }
         }
 
@@ -117,9 +133,13 @@ internal sealed class CheckpointRoots
     private static void Put(List<(LogIndex Index, ulong Root)> roots, LogIndex index, ulong root)
     {
         int position = roots.Count;
-        while (position > 0 && roots[position - 1].Index > index) position--;
-        if (position > 0 && roots[position - 1].Index == index) roots[position - 1] = (index, root);
-        else roots.Insert(position, (index, root));
-        if (roots.Count > MaxPositions) roots.RemoveAt(0);
+        while (position > 0 && roots[position - 1].Index > index)
+            position--;
+        if (position > 0 && roots[position - 1].Index == index)
+            roots[position - 1] = (index, root);
+        else
+            roots.Insert(position, (index, root));
+        if (roots.Count > MaxPositions)
+            roots.RemoveAt(0);
     }
 }

@@ -14,7 +14,12 @@ namespace RaftQueue.Runtime;
 /// Called on any thread with the corrupt pages of a checkpoint that this node depends on. The next start must verify that
 /// checkpoint.
 /// </param>
-internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INodeLog log, Action<ShardId, PageName[]> onCorruption) : ITransferSource
+internal sealed class CheckpointSource(
+    CheckpointFiles files,
+    IClock clock,
+    INodeLog log,
+    Action<ShardId, PageName[]> onCorruption
+) : ITransferSource
 {
     private const int MaxOpen = 4;
     private const long PinMicroseconds = 60_000_000;
@@ -23,7 +28,8 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
 
     public ITransferReader? Open(ShardId shard, LogIndex atLeast)
     {
-        if (Interlocked.Increment(ref _open) <= MaxOpen && Open(shard, atLeast, isForPeer: true) is { } transfer) return transfer;
+        if (Interlocked.Increment(ref _open) <= MaxOpen && Open(shard, atLeast, isForPeer: true) is { } transfer)
+            return transfer;
         Interlocked.Decrement(ref _open);
         return null;
     }
@@ -36,7 +42,8 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
 
     private Transfer? Open(ShardId shard, LogIndex atLeast, bool isForPeer)
     {
-        if (files.OpenReader(shard) is not { } reader) return null;
+        if (files.OpenReader(shard) is not { } reader)
+            return null;
         // A restored checkpoint has no membership, so a peer that installed it would not know the members. The cluster's first
         // entry triggers a new checkpoint.
         if (reader.Info.Index >= atLeast && !reader.Info.IsRestored)
@@ -56,11 +63,15 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
         public bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written)
         {
             written = 0;
-            bool isUnavailable = source.IsInDoubt(reader.Info.Shard) || (source.Now > pinnedUntil && !source.Retains(reader.Info));
-            if (isUnavailable) return false;
+            bool isUnavailable =
+                source.IsInDoubt(reader.Info.Shard) || (source.Now > pinnedUntil && !source.Retains(reader.Info));
+            if (isUnavailable)
+                return false;
             written = reader.Read(names, found, contents);
-            if (reader.IsRevoked) return false;
-            if (reader.TakeCorruptPages() is not { Length: > 0 } corrupt) return true;
+            if (reader.IsRevoked)
+                return false;
+            if (reader.TakeCorruptPages() is not { Length: > 0 } corrupt)
+                return true;
             source.ReportCorruption(reader, corrupt, isFirst: !_corruptionLogged);
             _corruptionLogged = true;
             return true;
@@ -69,7 +80,8 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
         public void Dispose()
         {
             reader.Dispose();
-            if (isForPeer) Interlocked.Decrement(ref source._open);
+            if (isForPeer)
+                Interlocked.Decrement(ref source._open);
         }
     }
 
@@ -82,9 +94,11 @@ internal sealed class CheckpointSource(CheckpointFiles files, IClock clock, INod
     private void ReportCorruption(CheckpointReader reader, PageName[] corrupt, bool isFirst)
     {
         ShardId shard = reader.Info.Shard;
-        if (isFirst) log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Corruption}");
+        if (isFirst)
+            log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Corruption}");
         // The node does not depend on a checkpoint that only the reader retains.
-        if (!Retains(reader.Info)) return;
+        if (!Retains(reader.Info))
+            return;
         onCorruption(shard, corrupt);
     }
 }

@@ -18,20 +18,32 @@ public static class DirectoryCheck
         CheckReport storage = StorageCheck.Check(disk, directory, progress);
         var problems = new List<string>(storage.Problems);
         var notes = new List<string>(storage.Notes);
-        foreach (CheckedLog log in storage.Logs) CheckShard(disk, directory, log, problems, notes, progress);
+        foreach (CheckedLog log in storage.Logs)
+            CheckShard(disk, directory, log, problems, notes, progress);
         return new CheckReport(problems, notes, storage.Logs);
     }
 
     private static void CheckShard(
-        IDisk disk, string directory, CheckedLog log, List<string> problems, List<string> notes, Action<string> progress)
+        IDisk disk,
+        string directory,
+        CheckedLog log,
+        List<string> problems,
+        List<string> notes,
+        Action<string> progress
+    )
     {
         string shardDirectory = Path.Combine(directory, $"shard-{log.Shard.Value}");
         string path = Path.Combine(shardDirectory, "checkpoint");
-        CheckpointCheckReport report = CheckpointCheck.Check(disk, path, progress, (page, info) => IsState(page, info, log.Shard));
+        CheckpointCheckReport report = CheckpointCheck.Check(disk, path, progress, (page, info) =>
+            IsState(page, info, log.Shard)
+        );
         problems.AddRange(report.Corruptions.Select(damage => $"{path}: {damage}"));
-        if (report.CorruptionCount > report.Corruptions.Count) problems.Add($"{path}: and {report.CorruptionCount - report.Corruptions.Count} more");
-        foreach (CheckpointInfo info in report.Checkpoints) notes.Add($"{path}: checkpoint at index {info.Index}");
-        if (report.WasFetching) notes.Add($"{path}: a peer's checkpoint was being fetched; the next start resumes the transfer");
+        if (report.CorruptionCount > report.Corruptions.Count)
+            problems.Add($"{path}: and {report.CorruptionCount - report.Corruptions.Count} more");
+        foreach (CheckpointInfo info in report.Checkpoints)
+            notes.Add($"{path}: checkpoint at index {info.Index}");
+        if (report.WasFetching)
+            notes.Add($"{path}: a peer's checkpoint was being fetched; the next start resumes the transfer");
         CheckMarks(disk, shardDirectory, problems);
 
         LogIndex newest = report.Checkpoints.Count == 0 ? LogIndex.Zero : report.Checkpoints.Max(info => info.Index);
@@ -40,7 +52,11 @@ public static class DirectoryCheck
             string reason = newest == LogIndex.Zero ? "no checkpoint precedes it" : $"the newest checkpoint ends at {newest}";
             problems.Add($"shard {log.Shard}: the log begins at {log.FirstIndex}, and {reason}");
         }
-        else if (report.CorruptionCount == 0 && CheckpointManifest.Read(disk, shardDirectory) is [{ } named, ..] && named.Index > newest)
+        else if (
+            report.CorruptionCount == 0
+            && CheckpointManifest.Read(disk, shardDirectory) is [{ } named, ..]
+            && named.Index > newest
+        )
         {
             problems.Add($"{path}: the checkpoint at index {named.Index} is missing");
         }
@@ -57,13 +73,20 @@ public static class DirectoryCheck
         if (StateMark.Corrupt.IsSet(disk, shardDirectory))
             problems.Add($"{StateMark.Corrupt.PathIn(shardDirectory)}: a page could not be read; the next start reads all pages");
         if (StateMark.Repair.IsSet(disk, shardDirectory))
-            problems.Add($"{StateMark.Repair.PathIn(shardDirectory)}: the state differs from the cluster's; the next start fetches the differing pages from a peer");
+            problems.Add(
+                $"{StateMark.Repair.PathIn(shardDirectory)}: the state differs from the cluster's; "
+                    + $"the next start fetches the differing pages from a peer"
+            );
 
         if (ReplayMarker.Read(disk, shardDirectory) is { } replayFrom)
-            problems.Add($"{ReplayMarker.PathIn(shardDirectory, replayFrom)}: the state was in doubt; the next start replays the log from this index");
+            problems.Add(
+                $"{ReplayMarker.PathIn(shardDirectory, replayFrom)}: the state was in doubt; "
+                    + $"the next start replays the log from this index"
+            );
     }
 
     private static bool IsState(ReadOnlySpan<byte> rootPage, CheckpointInfo info, ShardId shard) =>
-        info.Shard == shard && JobStore.IsStateAt(rootPage, shard, info.Index, info.StateHash)
+        info.Shard == shard
+        && JobStore.IsStateAt(rootPage, shard, info.Index, info.StateHash)
         && (info.IsRestored || MembershipRecord.TryDecode(info.Membership, out _));
 }

@@ -8,11 +8,8 @@ namespace RaftQueue.Runtime;
 /// Installs a checkpoint that was fetched from a peer. Its page table is written and everything is made durable, then the state
 /// is loaded and handed to Raft and to the apply loop, which stays below the checkpoint's index in the meantime.
 /// </summary>
-internal sealed class InstallCheckpointJob(
-    NodeShared node,
-    CheckpointFiles files,
-    ShardApply apply,
-    ShardTransfer transfer) : ICheckpointJob
+internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles files, ShardApply apply, ShardTransfer transfer)
+    : ICheckpointJob
 {
     private const long PollMicroseconds = 1_000;
 
@@ -43,7 +40,8 @@ internal sealed class InstallCheckpointJob(
                 transfer.End();
                 return ILoopBody.Never;
             default:
-                if (_installer.AssembleNext()) return nowMicroseconds;
+                if (_installer.AssembleNext())
+                    return nowMicroseconds;
                 if (_installer.Outcome == CheckpointOutcome.Ready && MatchesAnnouncedState(_installer))
                 {
                     Install();

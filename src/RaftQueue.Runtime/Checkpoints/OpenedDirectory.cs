@@ -5,7 +5,13 @@ namespace RaftQueue.Runtime;
 
 /// <summary>This node's data directory after it has been locked and recovered.</summary>
 internal sealed record OpenedDirectory(
-    IDisposable? Lock, WriteAheadLog Wal, CheckpointFiles Files, ShardOpening[] Shards, Incarnation Incarnation, ulong Boot) : IDisposable
+    IDisposable? Lock,
+    WriteAheadLog Wal,
+    CheckpointFiles Files,
+    ShardOpening[] Shards,
+    Incarnation Incarnation,
+    ulong Boot
+) : IDisposable
 {
     /// <summary>
     /// The size of the cache of recent log entries for all shards together. The next constant is the minimum per shard.
@@ -28,7 +34,8 @@ internal sealed record OpenedDirectory(
         catch (Exception exception)
         {
             directoryLock?.Dispose();
-            if (exception is NodeIdentityMismatchException) throw new NodeStartException(exception.Message, exception);
+            if (exception is NodeIdentityMismatchException)
+                throw new NodeStartException(exception.Message, exception);
             if (exception is DirectoryInUseException or DiskException or StorageCorruptedException)
                 throw new NodeStartException($"DataDirectory '{path}' cannot be used: {exception.Message}", exception);
             throw;
@@ -68,7 +75,8 @@ internal sealed record OpenedDirectory(
     {
         Wal.Dispose();
         Files.Dispose();
-        foreach (ShardOpening? shard in Shards) shard?.State.Pages.Dispose();
+        foreach (ShardOpening? shard in Shards)
+            shard?.State.Pages.Dispose();
         Lock?.Dispose();
     }
 

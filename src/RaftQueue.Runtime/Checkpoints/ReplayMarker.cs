@@ -23,7 +23,8 @@ internal static class ReplayMarker
     {
         foreach (string name in disk.ListFiles(shardDirectory))
         {
-            if (IndexIn(name) is not null) disk.Delete(Path.Combine(shardDirectory, name));
+            if (IndexIn(name) is not null)
+                disk.Delete(Path.Combine(shardDirectory, name));
         }
 
         disk.SyncDirectory(shardDirectory);
@@ -35,8 +36,14 @@ internal static class ReplayMarker
 
     private static LogIndex? IndexIn(string name)
     {
-        if (!name.StartsWith(Prefix, StringComparison.Ordinal)) return null;
-        bool isNumber = long.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out long index);
+        if (!name.StartsWith(Prefix, StringComparison.Ordinal))
+            return null;
+        bool isNumber = long.TryParse(
+            name.AsSpan(Prefix.Length),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out long index
+        );
         return isNumber ? new LogIndex(index) : null;
     }
 }

@@ -9,7 +9,12 @@ namespace RaftQueue.Runtime;
 /// priority.
 /// </summary>
 /// <param name="onCorruption">Called with the pages of a shard that were found to be corrupt.</param>
-internal sealed class ScrubPagesJob(CheckpointLoop loop, CheckpointFiles files, NodeShared node, Action<ShardId, PageName[]> onCorruption) : ICheckpointJob
+internal sealed class ScrubPagesJob(
+    CheckpointLoop loop,
+    CheckpointFiles files,
+    NodeShared node,
+    Action<ShardId, PageName[]> onCorruption
+) : ICheckpointJob
 {
     /// <summary>The number of pages that are read per slice.</summary>
     public const int PagesPerSlice = 64;
@@ -55,14 +60,16 @@ internal sealed class ScrubPagesJob(CheckpointLoop loop, CheckpointFiles files, 
         var shard = new ShardId(_shard);
         using CheckpointReader? reader = files.OpenOwnReader(shard);
         int count = reader?.ListNext(ref _next, _names) ?? 0;
-        if (count > 0) reader!.Read(_names.AsSpan(0, count), _found, _contents);
+        if (count > 0)
+            reader!.Read(_names.AsSpan(0, count), _found, _contents);
         if (reader?.TakeCorruptPages() is { Length: > 0 } corrupt)
         {
             node.Log.Error($"shard {shard}: background scrub found a corrupt checkpoint: {reader.Corruption}");
             onCorruption(shard, corrupt);
         }
 
-        if (count == PagesPerSlice) return true;
+        if (count == PagesPerSlice)
+            return true;
         _next = 0;
         return false;
     }

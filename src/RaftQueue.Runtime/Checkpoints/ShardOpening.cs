@@ -61,7 +61,10 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         try
         {
             JobStore store = JobStore.Open(pages);
-            Invariant.That(store.AppliedIndex == info.Index && store.StateHash == info.StateHash, "a checkpoint's state matches its metadata");
+            Invariant.That(
+                store.AppliedIndex == info.Index && store.StateHash == info.StateHash,
+                "a checkpoint's state matches its metadata"
+            );
             _ = store.NextDueMs; // the loops read this before they run, so detect a corrupt page now
             return (new ShardState(pages, store, membership), info);
         }
@@ -81,25 +84,36 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private void Run()
     {
         RecoveredShard recovered = wal.Recovered(shard);
-        if (recovered.CorruptionReport is { } report) nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
+        if (recovered.CorruptionReport is { } report)
+            nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
         if (recovered.HardState is null)
         {
             nodeLog.Error(
-                $"shard {shard}: both copies of the hard state are corrupt. This node's term and vote are unknown, so it cannot take part in consensus."
-                + " Stop it, move its data directory aside and start it with an empty one; it then rejoins automatically");
+                $"shard {shard}: both copies of the hard state are corrupt. This node's term and vote are unknown, "
+                    + $"so it cannot take part in consensus."
+                    + " Stop it, move its data directory aside and start it with an empty one; it then rejoins automatically"
+            );
         }
 
         files.Disk.CreateDirectory(files.DirectoryOf(shard));
         CheckpointInfo? info = LoadState();
         IStoredLog log = wal.Log(shard);
         bool heldMore = files.NeedsRepair(shard) || log.FirstIndex > LogIndex.Zero.Next || recovered.VoteFloor is not null;
-        if (info is null && heldMore) HeldUpTo = LogIndex.Max(log.LastIndex, recovered.VoteFloor?.Index ?? LogIndex.Zero);
-        if (info is null && recovered.HardState is not null) info = KeepLog(log);
+        if (info is null && heldMore)
+            HeldUpTo = LogIndex.Max(log.LastIndex, recovered.VoteFloor?.Index ?? LogIndex.Zero);
+        if (info is null && recovered.HardState is not null)
+            info = KeepLog(log);
         LogIndex checkpointIndex = info?.Index ?? LogIndex.Zero;
         LastStampMs = LastStamp(log, info);
-        IsBlank = (info is null || info.IsRestored) && log.LastIndex <= checkpointIndex && recovered.VoteFloor is null && !files.NeedsRepair(shard);
-        if (IsBlank) Bootstrap = BootstrapFile.Read(files, shard);
-        if (IsBlank && info is not null) RestoredRoot = files[shard].RootHash;
+        IsBlank =
+            (info is null || info.IsRestored)
+            && log.LastIndex <= checkpointIndex
+            && recovered.VoteFloor is null
+            && !files.NeedsRepair(shard);
+        if (IsBlank)
+            Bootstrap = BootstrapFile.Read(files, shard);
+        if (IsBlank && info is not null)
+            RestoredRoot = files[shard].RootHash;
         Start = new RaftStart
         {
             HardState = recovered.HardState,
@@ -116,7 +130,9 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         PageStoreOptions options = files.StoreOptions(shard);
         if (StateMark.Repair.IsSet(files.Disk, files.DirectoryOf(shard)))
         {
-            nodeLog.Error($"shard {shard}: the stored state differs from the cluster's; it will be rebuilt from the log or a peer");
+            nodeLog.Error(
+                $"shard {shard}: the stored state differs from the cluster's; it will be rebuilt from the log or a peer"
+            );
             _hasDiverged = true;
             file.Invalidate(isOnlyCorrupt: false);
             files.SetNeedsRepair(shard);
@@ -124,11 +140,16 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         else
         {
             if (files.Begin(shard, LogBaseIndex(file)))
-                nodeLog.Warning($"shard {shard}: the state was in doubt; replaying the log from {file.Newest?.Index ?? LogIndex.Zero}");
-            if (StateMark.Corrupt.IsSet(files.Disk, files.DirectoryOf(shard))) VerifyAll(file);
+                nodeLog.Warning(
+                    $"shard {shard}: the state was in doubt; replaying the log from {file.Newest?.Index ?? LogIndex.Zero}"
+                );
+            if (StateMark.Corrupt.IsSet(files.Disk, files.DirectoryOf(shard)))
+                VerifyAll(file);
             CheckpointInfo? info = TryLoad(file, options);
-            foreach (CheckpointCorruption corruption in file.Corruptions) nodeLog.Error($"shard {shard}: corrupt checkpoint: {corruption}");
-            if (info is not null) return info;
+            foreach (CheckpointCorruption corruption in file.Corruptions)
+                nodeLog.Error($"shard {shard}: corrupt checkpoint: {corruption}");
+            if (info is not null)
+                return info;
             if (file.Corruptions.Count > 0)
             {
                 nodeLog.Error($"shard {shard}: no checkpoint is intact; the corrupt pages will be fetched from a peer");
@@ -148,11 +169,16 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     /// </summary>
     private CheckpointInfo? KeepLog(IStoredLog log)
     {
-        if (_hasDiverged || log.FirstIndex == LogIndex.Zero.Next) return null;
-        foreach (CheckpointInfo named in files[shard].ListedAtOpen.Concat(CheckpointManifest.Read(files.Disk, files.DirectoryOf(shard))))
+        if (_hasDiverged || log.FirstIndex == LogIndex.Zero.Next)
+            return null;
+        foreach (
+            CheckpointInfo named in files[shard]
+                .ListedAtOpen.Concat(CheckpointManifest.Read(files.Disk, files.DirectoryOf(shard)))
+        )
         {
             bool continues = log.FirstIndex <= named.Index.Next && log.TermAt(named.Index) == named.Term;
-            if (!continues || MembershipOf(named) is null) continue;
+            if (!continues || MembershipOf(named) is null)
+                continue;
             StateNeeded = log.FirstIndex.Previous;
             return named;
         }
@@ -170,9 +196,12 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private LogIndex LogBaseIndex(CheckpointFile file)
     {
         IStoredLog log = wal.Log(shard);
-        if (file.Newest is not { } newest) return LogIndex.Zero;
-        if (log.LastIndex < newest.Index) return newest.Index; // the log restarts after this checkpoint
-        if (log.FirstIndex == LogIndex.Zero.Next) return LogIndex.Zero;
+        if (file.Newest is not { } newest)
+            return LogIndex.Zero;
+        if (log.LastIndex < newest.Index)
+            return newest.Index; // the log restarts after this checkpoint
+        if (log.FirstIndex == LogIndex.Zero.Next)
+            return LogIndex.Zero;
         return file.Older is { } older && log.FirstIndex <= older.Index.Next ? older.Index : newest.Index;
     }
 
@@ -201,8 +230,10 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         nodeLog.Warning($"shard {shard}: a page could not be read earlier; verifying all pages");
         try
         {
-            if (file.Newest is not null) file.Verify();
-            if (file.Corruptions.Count == 0) StateMark.Corrupt.Clear(files.Disk, files.DirectoryOf(shard));
+            if (file.Newest is not null)
+                file.Verify();
+            if (file.Corruptions.Count == 0)
+                StateMark.Corrupt.Clear(files.Disk, files.DirectoryOf(shard));
         }
         catch (CheckpointCorruptedException exception)
         {

@@ -35,7 +35,8 @@ internal sealed class StateMark(string name)
             return false;
         }
 
-        using (file) file.DataSync();
+        using (file)
+            file.DataSync();
         disk.SyncDirectory(directory);
         return true;
     }
@@ -47,7 +48,8 @@ internal sealed class StateMark(string name)
 
     public void Clear(IDisk disk, string shardDirectory)
     {
-        if (!IsSet(disk, shardDirectory)) return;
+        if (!IsSet(disk, shardDirectory))
+            return;
         disk.Delete(PathIn(shardDirectory));
         disk.SyncDirectory(shardDirectory);
     }

@@ -11,7 +11,12 @@ namespace RaftQueue.Runtime;
 /// checkpoint, which would make the previous one useless.
 /// </summary>
 internal sealed class WriteCheckpointJob(
-    NodeShared node, CheckpointLoop loop, ReplicaLoop replicas, CheckpointFiles files, FrozenPages frozen) : ICheckpointJob
+    NodeShared node,
+    CheckpointLoop loop,
+    ReplicaLoop replicas,
+    CheckpointFiles files,
+    FrozenPages frozen
+) : ICheckpointJob
 {
     private const long LogPollMicroseconds = 2_000;
     private const long MaxPauseMicroseconds = 500_000;
@@ -28,20 +33,26 @@ internal sealed class WriteCheckpointJob(
     {
         ShardId shard = frozen.Info.Shard;
         CheckpointFile file = files[shard];
-        if (_isTrimming) return TrimSlice(file, nowMicroseconds);
+        if (_isTrimming)
+            return TrimSlice(file, nowMicroseconds);
         if (_writer is null)
         {
             _writer = file.BeginWrite(frozen);
             _began = nowMicroseconds;
         }
 
-        if (_writer.Outcome == CheckpointOutcome.Writing && _writer.RunOnce()) return NextSliceTime(nowMicroseconds);
+        if (_writer.Outcome == CheckpointOutcome.Writing && _writer.RunOnce())
+            return NextSliceTime(nowMicroseconds);
         if (_writer.Outcome == CheckpointOutcome.Ready)
         {
-            if (node.Wal.DurableIndex(shard) < frozen.Info.Index) return nowMicroseconds + LogPollMicroseconds;
+            if (node.Wal.DurableIndex(shard) < frozen.Info.Index)
+                return nowMicroseconds + LogPollMicroseconds;
             _writer.Commit();
             if (!CheckpointManifest.TryAdd(files, shard, frozen.Info))
-                node.Log.Warning($"shard {shard}: no disk space for {CheckpointManifest.PathIn(files.DirectoryOf(shard))}; if the checkpoints are lost, the log will be lost too");
+                node.Log.Warning(
+                    $"shard {shard}: no disk space for {CheckpointManifest.PathIn(files.DirectoryOf(shard))}; "
+                        + $"if the checkpoints are lost, the log will be lost too"
+                );
             files.Repaired(shard);
             Committed(file, shard);
             _writer.Dispose();
@@ -59,9 +70,12 @@ internal sealed class WriteCheckpointJob(
 
     private long TrimSlice(CheckpointFile file, long nowMicroseconds)
     {
-        if (file.DropFreeSlotsFromCache()) return NextSliceTime(nowMicroseconds);
-        if (file.Trim()) return NextSliceTime(nowMicroseconds);
-        if (file.Preallocate()) return nowMicroseconds; // one extent per call
+        if (file.DropFreeSlotsFromCache())
+            return NextSliceTime(nowMicroseconds);
+        if (file.Trim())
+            return NextSliceTime(nowMicroseconds);
+        if (file.Preallocate())
+            return nowMicroseconds; // one extent per call
         PublishStats(file);
         return ILoopBody.Never;
     }
@@ -75,7 +89,8 @@ internal sealed class WriteCheckpointJob(
         long logged = LoggedEntries();
         bool isIdle = logged == _logged && node.Wal.OldestUnsyncedMicroseconds == 0;
         _logged = logged;
-        if (isIdle || node.Wal.SegmentsPinnedBy(frozen.Info.Shard) > UrgentSegmentCount) return beganMicroseconds;
+        if (isIdle || node.Wal.SegmentsPinnedBy(frozen.Info.Shard) > UrgentSegmentCount)
+            return beganMicroseconds;
         long now = node.Clock.MonotonicMicroseconds;
         return now + Math.Min(PauseFactor * (now - beganMicroseconds), MaxPauseMicroseconds);
     }
@@ -92,11 +107,14 @@ internal sealed class WriteCheckpointJob(
     private void Committed(CheckpointFile file, ShardId shard)
     {
         _elapsed = node.Clock.MonotonicMicroseconds - _began;
-        node.Log.Info($"shard {shard}: checkpoint at index {frozen.Info.Index}, {WrittenBytes >> 10} KiB written in {_elapsed / 1000} ms");
+        node.Log.Info(
+            $"shard {shard}: checkpoint at index {frozen.Info.Index}, {WrittenBytes >> 10} KiB written in {_elapsed / 1000} ms"
+        );
         PublishStats(file);
         ulong root = _writer!.RootHash;
         replicas.Post(_ => replicas.Hashes.OnCheckpointWritten(replicas.Shard(shard), frozen.Info.Index, root));
-        if (file.Older is not { IsRestored: false } older) return; // no log precedes a restored checkpoint
+        if (file.Older is not { IsRestored: false } older)
+            return; // no log precedes a restored checkpoint
         bool decoded = MembershipRecord.TryDecode(older.Membership, out MembershipRecord? membership);
         Invariant.That(decoded, "a checkpoint holds the membership of its index");
         replicas.Post(_ =>

@@ -13,8 +13,8 @@ internal sealed class WaitingEnqueue(
     long arrivedMicroseconds,
     long waitUntilMicroseconds,
     TaskCompletionSource<ReadOutcome> completion,
-    CancellationToken callerGone)
-    : PendingUserRead(shard, arrivedMicroseconds, completion)
+    CancellationToken callerGone
+) : PendingUserRead(shard, arrivedMicroseconds, completion)
 {
     /// <summary>The queue name in UTF-8.</summary>
     public byte[] Queue => queue;
@@ -25,11 +25,14 @@ internal sealed class WaitingEnqueue(
     public override void Execute(ShardApply apply)
     {
         Jobs = apply.Store.RequiredCapacity(command.Span);
-        if (Jobs > 0) apply.Enqueues.Add(this);
-        else Finish(hasCapacity: true);
+        if (Jobs > 0)
+            apply.Enqueues.Add(this);
+        else
+            Finish(hasCapacity: true);
     }
 
-    public bool HasExpired(long nowMicroseconds) => nowMicroseconds >= waitUntilMicroseconds || callerGone.IsCancellationRequested;
+    public bool HasExpired(long nowMicroseconds) =>
+        nowMicroseconds >= waitUntilMicroseconds || callerGone.IsCancellationRequested;
 
     public void Finish(bool hasCapacity) => Complete(new ReadOutcome(true, hasCapacity, Shard, default, default));
 }

@@ -13,6 +13,7 @@ internal sealed class WaitingEnqueues(ShardApply apply)
     private const long CheckIntervalMicroseconds = 10_000;
 
     private readonly List<WaitingEnqueue> _waiting = [];
+
     // capacity at the last check, minus the jobs released since
     private readonly Dictionary<byte[], long> _capacity = new(QueueNameComparer.Instance);
     private long _checkAt;
@@ -20,7 +21,8 @@ internal sealed class WaitingEnqueues(ShardApply apply)
 
     public void Add(WaitingEnqueue enqueue)
     {
-        if (!TryRelease(enqueue)) _waiting.Add(enqueue);
+        if (!TryRelease(enqueue))
+            _waiting.Add(enqueue);
     }
 
     /// <summary>Ends current and future waits promptly, because the node is stopping.</summary>
@@ -42,8 +44,10 @@ internal sealed class WaitingEnqueues(ShardApply apply)
     private bool TryRelease(WaitingEnqueue enqueue)
     {
         ref long capacity = ref CollectionsMarshal.GetValueRefOrAddDefault(_capacity, enqueue.Queue, out bool isKnown);
-        if (!isKnown) capacity = apply.Store.FreeCapacity(enqueue.Queue);
-        if (enqueue.Jobs > capacity) return false;
+        if (!isKnown)
+            capacity = apply.Store.FreeCapacity(enqueue.Queue);
+        if (enqueue.Jobs > capacity)
+            return false;
         capacity -= enqueue.Jobs;
         enqueue.Finish(hasCapacity: true);
         return true;
@@ -51,7 +55,8 @@ internal sealed class WaitingEnqueues(ShardApply apply)
 
     private bool TryEnd(WaitingEnqueue enqueue, long nowMicroseconds)
     {
-        if (!_endsWaits && !enqueue.HasExpired(nowMicroseconds)) return false;
+        if (!_endsWaits && !enqueue.HasExpired(nowMicroseconds))
+            return false;
         enqueue.Finish(hasCapacity: false);
         return true;
     }

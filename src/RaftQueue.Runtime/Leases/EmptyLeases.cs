@@ -20,11 +20,10 @@ internal sealed class EmptyLeaseResponse(NodeShared node, PendingRequest request
 {
     public override void Execute(ShardApply apply)
     {
-        if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.Applied(Shard, index, ResultCode.Empty, default));
+        if (node.Replies.TryTake(request))
+            request.Complete(CommandOutcome.Applied(Shard, index, ResultCode.Empty, default));
     }
 
     /// <summary>Does nothing, because the node is stopping and completes this request along with all other open ones.</summary>
-    public override void Undecided()
-    {
-    }
+    public override void Undecided() { }
 }

@@ -52,11 +52,13 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     public void LeadershipChanged(Term term, LeaderClock clock)
     {
-        if (term == _term) return;
+        if (term == _term)
+            return;
         _term = term;
         _clock = clock;
         // The origin nodes resend these requests to the new leader, which responds to them.
-        foreach (LeaseWaiter waiter in _byRequest.Values) waiter.IsCompleted = true;
+        foreach (LeaseWaiter waiter in _byRequest.Values)
+            waiter.IsCompleted = true;
         _byRequest.Clear();
         _byQueue.Clear();
         _scanFrom = null;
@@ -103,8 +105,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             WaitUntilMicroseconds = waitUntilMicroseconds,
         };
         Register(waiter, command.Queues);
-        if (TryPropose(waiter)) return;
-        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes) RenewReservation(QueueOf(listNode));
+        if (TryPropose(waiter))
+            return;
+        foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
+            RenewReservation(QueueOf(listNode));
     }
 
     /// <summary>
@@ -113,24 +117,29 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private bool HasCapacityFor(int bodyBytes)
     {
         long maxBytes = node.Options.MaxLeaseWaiterBytes;
-        if (bodyBytes > ManyQueuesBytes) maxBytes -= maxBytes / 4;
+        if (bodyBytes > ManyQueuesBytes)
+            maxBytes -= maxBytes / 4;
         return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= maxBytes;
     }
 
     /// <summary>Cancels a request whose caller has left.</summary>
     public void Cancel(Incarnation origin, ulong number)
     {
-        if (!_byRequest.TryGetValue((origin, number), out LeaseWaiter? waiter)) return;
+        if (!_byRequest.TryGetValue((origin, number), out LeaseWaiter? waiter))
+            return;
         // Keep a request in flight, because a retry with the same key must wait for its command.
-        if (waiter.InFlight) waiter.IsCancelled = true;
-        else Remove(waiter);
+        if (waiter.InFlight)
+            waiter.IsCancelled = true;
+        else
+            Remove(waiter);
     }
 
     /// <summary>Removes the requests of a disconnected node, because grants might not reach it.</summary>
     public void RemoveFrom(NodeId originNode)
     {
         List<LeaseWaiter> gone = [.. _byRequest.Values.Where(waiter => waiter.OriginNode == originNode)];
-        foreach (LeaseWaiter waiter in gone) Remove(waiter);
+        foreach (LeaseWaiter waiter in gone)
+            Remove(waiter);
     }
 
     /// <summary>
@@ -139,17 +148,21 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     public void Applied(ApplyOutput output)
     {
-        if (_byRequest.Count == 0) return;
+        if (_byRequest.Count == 0)
+            return;
         foreach (GrantOutcome grant in output.Grants)
         {
-            if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter)) OnCommandApplied(waiter, grant.Code);
+            if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter))
+                OnCommandApplied(waiter, grant.Code);
             // the key is unknown, so wake all of them
-            else if (grant.Code == ResultCode.Ok) _wokenRetries.UnionWith(_byKey.Values);
+            else if (grant.Code == ResultCode.Ok)
+                _wokenRetries.UnionWith(_byKey.Values);
         }
 
         foreach (byte[] name in output.QueueWakes)
         {
-            if (_byQueue.TryGetValue(name, out WaitingQueue? queue)) _woken.Add(queue);
+            if (_byQueue.TryGetValue(name, out WaitingQueue? queue))
+                _woken.Add(queue);
         }
     }
 
@@ -162,7 +175,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         foreach (LeaseWaiter waiter in _byRequest.Values.ToList())
         {
-            if (waiter.InFlight) OnCommandApplied(waiter, ResultCode.Empty);
+            if (waiter.InFlight)
+                OnCommandApplied(waiter, ResultCode.Empty);
         }
 
         _woken.UnionWith(_byQueue.Values);
@@ -174,17 +188,22 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     public long Serve(long nowMicroseconds)
     {
-        if (_byRequest.Count == 0) return long.MaxValue;
-        foreach (WaitingQueue queue in _woken) Wake(queue);
+        if (_byRequest.Count == 0)
+            return long.MaxValue;
+        foreach (WaitingQueue queue in _woken)
+            Wake(queue);
         _woken.Clear();
-        foreach (LinkedList<LeaseWaiter> retries in _wokenRetries) WakeRetries(retries);
+        foreach (LinkedList<LeaseWaiter> retries in _wokenRetries)
+            WakeRetries(retries);
         _wokenRetries.Clear();
-        if (_commandReturned) WakePullingAhead();
+        if (_commandReturned)
+            WakePullingAhead();
         _commandReturned = false;
         long next = Math.Min(ServePullingAhead(nowMicroseconds), RenewReservations(nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
         {
-            if (!TryAwaitPermits(waiter, nowMicroseconds)) Confirm(waiter, nowMicroseconds);
+            if (!TryAwaitPermits(waiter, nowMicroseconds))
+                Confirm(waiter, nowMicroseconds);
         }
 
         return Math.Min(next, _byDeadline.Next);
@@ -194,9 +213,12 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
         waiter.Confirming = false;
-        if (waiter.IsCompleted) return;
-        if (waiter.InFlight || TryPropose(waiter, isLast: true)) waiter.IsDue = true;
-        else RespondEmpty(waiter, index);
+        if (waiter.IsCompleted)
+            return;
+        if (waiter.InFlight || TryPropose(waiter, isLast: true))
+            waiter.IsDue = true;
+        else
+            RespondEmpty(waiter, index);
     }
 
     private void RespondEmpty(LeaseWaiter waiter, LogIndex index)
@@ -209,7 +231,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             return;
         }
 
-        NodeMessageCodec.Send(node, waiter.OriginNode, apply.Shard, NodeMessageKind.LeaseEmpty, waiter.Number, (ulong)index.Value);
+        NodeMessageCodec.Send(
+            node,
+            waiter.OriginNode,
+            apply.Shard,
+            NodeMessageKind.LeaseEmpty,
+            waiter.Number,
+            (ulong)index.Value
+        );
     }
 
     /// <summary>
@@ -218,17 +247,20 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     public void Unconfirmed(LeaseWaiter waiter)
     {
         waiter.Confirming = false;
-        if (!waiter.IsCompleted) _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + PullAheadCheckMicroseconds);
+        if (!waiter.IsCompleted)
+            _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + PullAheadCheckMicroseconds);
     }
 
     private void Register(LeaseWaiter waiter, MessagePackReader queues)
     {
         _byRequest.Add((waiter.Origin, waiter.Number), waiter);
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.PullAheadMs > 0) waiter.PullAheadNode = _pullingAhead.AddLast(waiter);
+        if (waiter.PullAheadMs > 0)
+            waiter.PullAheadNode = _pullingAhead.AddLast(waiter);
         if (waiter.Key is { } key)
         {
-            if (!_byKey.TryGetValue(key, out LinkedList<LeaseWaiter>? retries)) _byKey.Add(key, retries = new LinkedList<LeaseWaiter>());
+            if (!_byKey.TryGetValue(key, out LinkedList<LeaseWaiter>? retries))
+                _byKey.Add(key, retries = new LinkedList<LeaseWaiter>());
             waiter.KeyNode = retries.AddLast(waiter);
         }
 
@@ -244,7 +276,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     private WaitingQueue QueueOf(ReadOnlySpan<byte> name)
     {
-        if (_byQueue.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out WaitingQueue? queue)) return queue;
+        if (_byQueue.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out WaitingQueue? queue))
+            return queue;
         queue = new WaitingQueue(name.ToArray());
         _byQueue.Add(queue.Name, queue);
         Charge(WaitingQueue.Bytes + name.Length);
@@ -265,7 +298,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private void OnCommandApplied(LeaseWaiter waiter, ResultCode code)
     {
-        if (code == ResultCode.Ok && waiter.KeyNode is { } listNode) _wokenRetries.Add(listNode.List!);
+        if (code == ResultCode.Ok && waiter.KeyNode is { } listNode)
+            _wokenRetries.Add(listNode.List!);
         if (code != ResultCode.Empty || waiter.IsCancelled)
         {
             Remove(waiter);
@@ -273,7 +307,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         }
 
         ClearInFlight(waiter);
-        if (TryPropose(waiter) || !waiter.IsDue) return;
+        if (TryPropose(waiter) || !waiter.IsDue)
+            return;
         waiter.IsDue = false;
         _byDeadline.Add(waiter, 0);
     }
@@ -286,21 +321,24 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         Charge(-waiter.Bytes);
         if (waiter.PullAheadNode is { } ahead)
         {
-            if (_scanFrom == ahead) _scanFrom = ahead.Next;
+            if (_scanFrom == ahead)
+                _scanFrom = ahead.Next;
             _pullingAhead.Remove(ahead);
         }
 
         if (waiter.KeyNode is { List: { } retries } repeat)
         {
             retries.Remove(repeat);
-            if (retries.Count == 0) _byKey.Remove(waiter.Key!.Value);
+            if (retries.Count == 0)
+                _byKey.Remove(waiter.Key!.Value);
         }
 
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
             WaitingQueue queue = QueueOf(listNode);
             queue.Remove(listNode);
-            if (queue.Count > 0) continue;
+            if (queue.Count > 0)
+                continue;
             _byQueue.Remove(queue.Name);
             _reserving.Remove(queue);
             Charge(-WaitingQueue.Bytes - queue.Name.Length);
@@ -311,13 +349,15 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     private long RenewReservations(long nowMicroseconds)
     {
-        if (_reserving.Count == 0) return long.MaxValue;
+        if (_reserving.Count == 0)
+            return long.MaxValue;
         if (nowMicroseconds - _reservationsCheckedAt >= ReservationCheckMicroseconds)
         {
             _reservationsCheckedAt = nowMicroseconds;
             WaitingQueue[] queues = [.. _reserving];
             _reserving.Clear();
-            foreach (WaitingQueue queue in queues) RenewReservation(queue);
+            foreach (WaitingQueue queue in queues)
+                RenewReservation(queue);
         }
 
         return _reservationsCheckedAt + ReservationCheckMicroseconds;
@@ -329,10 +369,13 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private void RenewReservation(WaitingQueue queue)
     {
-        if (!apply.Store.MayReservePermits(queue.Name)) return;
+        if (!apply.Store.MayReservePermits(queue.Name))
+            return;
         _reserving.Add(queue);
-        if (queue.Last!.Value is not { InFlight: false } waiter) return;
-        if (!apply.Store.IsReservationRenewalDue(queue.Name, _clock!.NowMs)) return;
+        if (queue.Last!.Value is not { InFlight: false } waiter)
+            return;
+        if (!apply.Store.IsReservationRenewalDue(queue.Name, _clock!.NowMs))
+            return;
         waiter.InFlight = true;
         queue.InFlightJobs += waiter.MaxJobs;
         waiter.InFlightQueue = queue;
@@ -341,11 +384,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     private void Wake(WaitingQueue queue)
     {
-        if (queue.Count > 0 && apply.Store.MayReservePermits(queue.Name)) _reserving.Add(queue);
+        if (queue.Count > 0 && apply.Store.MayReservePermits(queue.Name))
+            _reserving.Add(queue);
         for (LinkedListNode<LeaseWaiter>? at = queue.First; at is not null; at = at.Next)
         {
-            if (at.Value.InFlight) continue;
-            if (!TryPropose(at.Value) && Available(queue) <= 0) return;
+            if (at.Value.InFlight)
+                continue;
+            if (!TryPropose(at.Value) && Available(queue) <= 0)
+                return;
         }
     }
 
@@ -354,7 +400,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         foreach (LeaseWaiter waiter in retries)
         {
-            if (!waiter.InFlight) TryPropose(waiter);
+            if (!waiter.InFlight)
+                TryPropose(waiter);
         }
     }
 
@@ -367,13 +414,15 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         foreach (LeaseWaiter waiter in _pullingAhead)
         {
-            if (!waiter.InFlight && !TryPropose(waiter)) return;
+            if (!waiter.InFlight && !TryPropose(waiter))
+                return;
         }
     }
 
     private long ServePullingAhead(long nowMicroseconds)
     {
-        if (_pullingAhead.Count == 0) return long.MaxValue;
+        if (_pullingAhead.Count == 0)
+            return long.MaxValue;
         if (nowMicroseconds - _pullAheadCheckedAt >= PullAheadCheckMicroseconds)
         {
             _pullAheadCheckedAt = nowMicroseconds;
@@ -392,7 +441,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         for (int seen = 0; at is not null && seen < MaxQueuesPerScan; at = at.Next)
         {
             seen += at.Value.QueueNodes.Length;
-            if (!at.Value.InFlight) TryPropose(at.Value);
+            if (!at.Value.InFlight)
+                TryPropose(at.Value);
         }
 
         _scanFrom = at;
@@ -409,14 +459,16 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </param>
     private bool TryPropose(LeaseWaiter waiter, bool isLast = false)
     {
-        bool isRetry = waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
+        bool isRetry =
+            waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
             WaitingQueue queue = QueueOf(listNode);
             bool hasJob = isLast
                 ? CanLease(waiter, queue, taken: 0)
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
-            if (!isRetry && !hasJob) continue;
+            if (!isRetry && !hasJob)
+                continue;
             waiter.InFlight = true;
             queue.InFlightJobs += waiter.MaxJobs;
             waiter.InFlightQueue = queue;
@@ -435,7 +487,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         ShardReplica replica = apply.Replica;
         replica.Loop.PostCommand(replica, _ =>
         {
-            if (replica.Raft.Role == Role.Leader && replica.Raft.Term == term) replica.Proposals.Add(waiter);
+            if (replica.Raft.Role == Role.Leader && replica.Raft.Term == term)
+                replica.Proposals.Add(waiter);
         });
     }
 
@@ -459,7 +512,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private void ClearInFlight(LeaseWaiter waiter)
     {
-        if (!waiter.InFlight) return;
+        if (!waiter.InFlight)
+            return;
         waiter.InFlight = false;
         _commandReturned = true;
         waiter.InFlightQueue!.InFlightJobs -= waiter.MaxJobs;
@@ -468,10 +522,12 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     private void Confirm(LeaseWaiter waiter, long nowMicroseconds)
     {
-        if (waiter.Confirming) return;
+        if (waiter.Confirming)
+            return;
         // A command in flight decides the outcome. If it returns no jobs, the wait ends then.
         waiter.IsDue = waiter.InFlight;
-        if (waiter.IsDue) return;
+        if (waiter.IsDue)
+            return;
         waiter.Confirming = true;
         apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
     }
@@ -479,7 +535,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// <summary>Delays an expired request if another shard is about to lend permits for its jobs.</summary>
     private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
     {
-        if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds) return false;
+        if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds)
+            return false;
         if (!Array.Exists(waiter.QueueNodes, listNode => apply.Store.AwaitsPermitResponse(QueueOf(listNode).Name, _clock!.NowMs)))
             return false;
         waiter.PermitDeadlineMicroseconds ??= nowMicroseconds + MaxPermitWaitMicroseconds;

@@ -30,7 +30,8 @@ internal sealed class WaitingLeases(NodeShared node)
 
     public void OnResponse(ulong number, ReadOnlyMemory<byte> leases)
     {
-        if (_pending.TryGetValue(number, out TaskCompletionSource<ReadOnlyMemory<byte>>? completion)) completion.TrySetResult(leases);
+        if (_pending.TryGetValue(number, out TaskCompletionSource<ReadOnlyMemory<byte>>? completion))
+            completion.TrySetResult(leases);
     }
 
     private async Task<ReadOnlyMemory<byte>> QueryAsync(NodeId peer, CancellationToken cancellationToken)
@@ -38,7 +39,8 @@ internal sealed class WaitingLeases(NodeShared node)
         ulong number = Interlocked.Increment(ref _last);
         var completion = new TaskCompletionSource<ReadOnlyMemory<byte>>(node.CompletionOptions);
         _pending[number] = completion;
-        if (!NodeMessageCodec.Send(node, peer, new ShardId(0), NodeMessageKind.Waiting, number)) completion.TrySetResult(default);
+        if (!NodeMessageCodec.Send(node, peer, new ShardId(0), NodeMessageKind.Waiting, number))
+            completion.TrySetResult(default);
         using (cancellationToken.UnsafeRegister(_ => completion.TrySetResult(default), null))
         {
             ReadOnlyMemory<byte> leases = await completion.Task.ConfigureAwait(false);
@@ -50,11 +52,13 @@ internal sealed class WaitingLeases(NodeShared node)
     private byte[] LocalLeases()
     {
         var requests = new List<PendingRequest>();
-        for (int shard = 0; shard < node.Options.Shards; shard++) node.Replies.CopyTo(new ShardId((ushort)shard), requests);
+        for (int shard = 0; shard < node.Options.Shards; shard++)
+            node.Replies.CopyTo(new ShardId((ushort)shard), requests);
         using var leases = new PooledBuffer();
         foreach (PendingRequest request in requests)
         {
-            if (request.IsLease && leases.Length + request.Body.Length <= MaxBytes) leases.Write(request.Body.Span);
+            if (request.IsLease && leases.Length + request.Body.Length <= MaxBytes)
+                leases.Write(request.Body.Span);
         }
 
         return leases.WrittenSpan.ToArray();

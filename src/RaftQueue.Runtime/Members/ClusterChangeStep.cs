@@ -15,9 +15,12 @@ internal static class ClusterChangeStep
     public static ClusterChangeResult Execute(ShardReplica shard, ClusterChange change, long nowMicroseconds)
     {
         RaftNode raft = shard.Raft;
-        if (!raft.LeaderReady) return ClusterChangeResult.NoLeader;
-        if (change.Kind == ClusterChangeKind.Lead) return Lead(shard, change.Node, nowMicroseconds);
-        if (raft.Membership!.IsJoint || raft.MembershipIndex > raft.CommitIndex) return ClusterChangeResult.InProgress;
+        if (!raft.LeaderReady)
+            return ClusterChangeResult.NoLeader;
+        if (change.Kind == ClusterChangeKind.Lead)
+            return Lead(shard, change.Node, nowMicroseconds);
+        if (raft.Membership!.IsJoint || raft.MembershipIndex > raft.CommitIndex)
+            return ClusterChangeResult.InProgress;
         return change.Kind switch
         {
             ClusterChangeKind.Add => Add(raft, change, nowMicroseconds / 1000),
@@ -35,9 +38,12 @@ internal static class ClusterChangeStep
             return ClusterChangeResult.Done;
         }
 
-        if (membership.Find(to) is null) return ClusterChangeResult.NotAMember;
-        if (!membership.Voters.Any(voter => voter.Id == to)) return ClusterChangeResult.IsLearner;
-        bool isTransferring = shard.CouldLead(to, nowMicroseconds / 1000) && shard.Raft.TransferLeadership(to, nowMicroseconds / 1000);
+        if (membership.Find(to) is null)
+            return ClusterChangeResult.NotAMember;
+        if (!membership.Voters.Any(voter => voter.Id == to))
+            return ClusterChangeResult.IsLearner;
+        bool isTransferring =
+            shard.CouldLead(to, nowMicroseconds / 1000) && shard.Raft.TransferLeadership(to, nowMicroseconds / 1000);
         return isTransferring ? ClusterChangeResult.InProgress : ClusterChangeResult.CannotLead;
     }
 
@@ -46,12 +52,18 @@ internal static class ClusterChangeStep
         foreach (MemberInfo member in raft.Membership!.Voters.Concat(raft.Membership.Learners))
         {
             bool isSame = member.PeerAddress == change.Peer && member.HttpAddress == change.Http;
-            if (member.Id == change.Node) return isSame ? ClusterChangeResult.Done : ClusterChangeResult.IsTaken;
-            if (member.PeerAddress == change.Peer) return ClusterChangeResult.IsTaken;
+            if (member.Id == change.Node)
+                return isSame ? ClusterChangeResult.Done : ClusterChangeResult.IsTaken;
+            if (member.PeerAddress == change.Peer)
+                return ClusterChangeResult.IsTaken;
         }
 
-        if (raft.Membership.Voters.Count + raft.Membership.Learners.Count >= NodeOptions.MaxMembers) return ClusterChangeResult.TooMany;
-        var learner = new MemberInfo(change.Node, PlaceholderIncarnation, change.Peer, change.Http) { PromoteWhenCaughtUp = true };
+        if (raft.Membership.Voters.Count + raft.Membership.Learners.Count >= NodeOptions.MaxMembers)
+            return ClusterChangeResult.TooMany;
+        var learner = new MemberInfo(change.Node, PlaceholderIncarnation, change.Peer, change.Http)
+        {
+            PromoteWhenCaughtUp = true,
+        };
         // If the change cannot be proposed now, the next request retries it.
         raft.ProposeMembershipChange(MembershipChange.AddLearner(learner), nowMs);
         return ClusterChangeResult.InProgress;
@@ -60,14 +72,20 @@ internal static class ClusterChangeStep
     private static ClusterChangeResult Remove(ShardReplica shard, NodeId id, long nowMs)
     {
         MembershipRecord membership = shard.Raft.Membership!;
-        if (membership.Find(id) is null) return ClusterChangeResult.NotAMember;
+        if (membership.Find(id) is null)
+            return ClusterChangeResult.NotAMember;
         if (membership.IsVoter(id))
         {
             List<MemberInfo> remaining = [.. membership.Voters.Where(voter => voter.Id != id)];
-            if (remaining.Count == 0) return ClusterChangeResult.LastVoter;
-            if (remaining.Count(voter => voter.Id == shard.Self || shard.IsUpToDate(voter.Id, nowMs)) <= remaining.Count / 2) return ClusterChangeResult.NoMajority;
+            if (remaining.Count == 0)
+                return ClusterChangeResult.LastVoter;
+            if (remaining.Count(voter => voter.Id == shard.Self || shard.IsUpToDate(voter.Id, nowMs)) <= remaining.Count / 2)
+                return ClusterChangeResult.NoMajority;
             // Transfer leadership first, because removing the leader would force an election.
-            if (id == shard.Self) return shard.Raft.TransferLeadership(NodeId.None, nowMs) ? ClusterChangeResult.InProgress : ClusterChangeResult.NoMajority;
+            if (id == shard.Self)
+                return shard.Raft.TransferLeadership(NodeId.None, nowMs)
+                    ? ClusterChangeResult.InProgress
+                    : ClusterChangeResult.NoMajority;
         }
 
         shard.Raft.ProposeMembershipChange(MembershipChange.Remove(id), nowMs);

@@ -23,10 +23,16 @@ internal sealed class ClusterChanges(NodeShared node)
     /// <summary>Completes when the change is done, is rejected or times out.</summary>
     public Task<ClusterChangeResult> RequestAsync(ShardId shard, ClusterChange change)
     {
-        var pending = new PendingChange(shard, change, node.Clock.MonotonicMicroseconds, new TaskCompletionSource<ClusterChangeResult>(node.CompletionOptions));
+        var pending = new PendingChange(
+            shard,
+            change,
+            node.Clock.MonotonicMicroseconds,
+            new TaskCompletionSource<ClusterChangeResult>(node.CompletionOptions)
+        );
         lock (_gate)
         {
-            if (_isClosed) return Task.FromResult(ClusterChangeResult.NoLeader);
+            if (_isClosed)
+                return Task.FromResult(ClusterChangeResult.NoLeader);
             pending.Number = ++_last;
             _open.Add(pending);
         }
@@ -38,43 +44,63 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         foreach (PendingChange pending in Open())
         {
-            if (nowMicroseconds - pending.BeganAt >= TimeoutMs(pending.Last) * 1000) Complete(pending, pending.Last);
-            else if (nowMicroseconds - pending.SentAt >= ResendMicroseconds) SubmitToLeader(loop, pending, nowMicroseconds);
+            if (nowMicroseconds - pending.BeganAt >= TimeoutMs(pending.Last) * 1000)
+                Complete(pending, pending.Last);
+            else if (nowMicroseconds - pending.SentAt >= ResendMicroseconds)
+                SubmitToLeader(loop, pending, nowMicroseconds);
         }
     }
 
     /// <summary>Handles a change from a peer that considers this node the leader.</summary>
-    public void OnRequest(NodeId peer, ShardReplica shard, ulong number, ClusterChangeKind kind, NodeId target, ReadOnlySpan<byte> addresses, long nowMicroseconds)
+    public void OnRequest(
+        NodeId peer,
+        ShardReplica shard,
+        ulong number,
+        ClusterChangeKind kind,
+        NodeId target,
+        ReadOnlySpan<byte> addresses,
+        long nowMicroseconds
+    )
     {
         string[] parts = Encoding.UTF8.GetString(addresses).Split(Separator);
-        if (parts is not [var address, var http]) return;
-        ClusterChangeResult result = ClusterChangeStep.Execute(shard, new ClusterChange(kind, target) { Peer = address, Http = http }, nowMicroseconds);
+        if (parts is not [var address, var http])
+            return;
+        ClusterChangeResult result = ClusterChangeStep.Execute(
+            shard,
+            new ClusterChange(kind, target) { Peer = address, Http = http },
+            nowMicroseconds
+        );
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
     }
 
     /// <summary>Handles a remote leader's response.</summary>
     public void OnResponse(ulong number, ClusterChangeResult result)
     {
-        if (Open().Find(pending => pending.Number == number) is { } open) HandleResult(open, result);
+        if (Open().Find(pending => pending.Number == number) is { } open)
+            HandleResult(open, result);
     }
 
     /// <summary>Completes all open changes because the node has stopped.</summary>
     public void Abandon()
     {
-        lock (_gate) _isClosed = true;
-        foreach (PendingChange pending in Open()) Complete(pending, pending.Last);
+        lock (_gate)
+            _isClosed = true;
+        foreach (PendingChange pending in Open())
+            Complete(pending, pending.Last);
     }
 
-    private long TimeoutMs(ClusterChangeResult last) => last switch
-    {
-        ClusterChangeResult.InProgress => node.Options.RequestTimeoutMs,
-        ClusterChangeResult.NoLeader => node.Options.LeaderWaitMs,
-        _ => RefusedAfterTimeouts * node.Options.ElectionTimeoutMs,
-    };
+    private long TimeoutMs(ClusterChangeResult last) =>
+        last switch
+        {
+            ClusterChangeResult.InProgress => node.Options.RequestTimeoutMs,
+            ClusterChangeResult.NoLeader => node.Options.LeaderWaitMs,
+            _ => RefusedAfterTimeouts * node.Options.ElectionTimeoutMs,
+        };
 
     private List<PendingChange> Open()
     {
-        lock (_gate) return [.. _open];
+        lock (_gate)
+            return [.. _open];
     }
 
     private void SubmitToLeader(ReplicaLoop loop, PendingChange pending, long nowMicroseconds)
@@ -82,8 +108,10 @@ internal sealed class ClusterChanges(NodeShared node)
         pending.SentAt = nowMicroseconds;
         ShardReplica shard = loop.Shard(pending.Shard);
         NodeId leader = shard.Raft.Leader;
-        if (leader == node.Self) HandleResult(pending, ClusterChangeStep.Execute(shard, pending.Change, nowMicroseconds));
-        else if (!leader.IsNone) Send(leader, pending);
+        if (leader == node.Self)
+            HandleResult(pending, ClusterChangeStep.Execute(shard, pending.Change, nowMicroseconds));
+        else if (!leader.IsNone)
+            Send(leader, pending);
     }
 
     private void Send(NodeId leader, PendingChange pending)
@@ -98,20 +126,36 @@ internal sealed class ClusterChanges(NodeShared node)
     private void HandleResult(PendingChange pending, ClusterChangeResult result)
     {
         // A leader has removed the node since the previous attempt.
-        if (result == ClusterChangeResult.NotAMember && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }) result = ClusterChangeResult.Done;
+        if (
+            result == ClusterChangeResult.NotAMember
+            && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }
+        )
+            result = ClusterChangeResult.Done;
         pending.Last = result;
         // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.
-        bool mayChange = result is ClusterChangeResult.InProgress or ClusterChangeResult.NoLeader or ClusterChangeResult.CannotLead or ClusterChangeResult.NoMajority;
-        if (!mayChange) Complete(pending, result);
+        bool mayChange =
+            result
+            is ClusterChangeResult.InProgress
+                or ClusterChangeResult.NoLeader
+                or ClusterChangeResult.CannotLead
+                or ClusterChangeResult.NoMajority;
+        if (!mayChange)
+            Complete(pending, result);
     }
 
     private void Complete(PendingChange pending, ClusterChangeResult result)
     {
-        lock (_gate) _open.Remove(pending);
+        lock (_gate)
+            _open.Remove(pending);
         pending.Completion.TrySetResult(result);
     }
 
-    private sealed record PendingChange(ShardId Shard, ClusterChange Change, long BeganAt, TaskCompletionSource<ClusterChangeResult> Completion)
+    private sealed record PendingChange(
+        ShardId Shard,
+        ClusterChange Change,
+        long BeganAt,
+        TaskCompletionSource<ClusterChangeResult> Completion
+    )
     {
         public ulong Number { get; set; }
 

@@ -23,11 +23,13 @@ internal sealed class Removal(NodeShared node)
     public Task Removed => _removed.Task;
 
     /// <summary>Records the leader's notice that it has committed a membership without this node.</summary>
-    public void OnRemovalNotice(ShardReplica shard, LogIndex index) => _removedAt[shard.Shard.Value] = LogIndex.Max(_removedAt[shard.Shard.Value], index);
+    public void OnRemovalNotice(ShardReplica shard, LogIndex index) =>
+        _removedAt[shard.Shard.Value] = LogIndex.Max(_removedAt[shard.Shard.Value], index);
 
     public void Sweep(ReplicaLoop loop)
     {
-        if (_removed.Task.IsCompleted) return;
+        if (_removed.Task.IsCompleted)
+            return;
         bool isRemoved = true;
         foreach (ShardReplica shard in loop.Shards)
         {
@@ -36,18 +38,23 @@ internal sealed class Removal(NodeShared node)
             bool isNamed = membership?.Contains(node.Self, node.Incarnation) == true;
             _wasMember |= isNamed;
             isRemoved &= removedAt > LogIndex.Zero && (!isNamed || shard.Raft.MembershipIndex < removedAt);
-            if (isNamed && IsLeaving(membership!, node.Self) && shard.Raft.MembershipIndex <= shard.Raft.CommitIndex) _began.TrySetResult();
+            if (isNamed && IsLeaving(membership!, node.Self) && shard.Raft.MembershipIndex <= shard.Raft.CommitIndex)
+                _began.TrySetResult();
         }
 
-        if (!isRemoved) return;
+        if (!isRemoved)
+            return;
         if (!_wasMember)
         {
-            if (!_loggedWaiting) node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
+            if (!_loggedWaiting)
+                node.Log.Info("this node is not a member of the cluster yet; waiting to be added");
             _loggedWaiting = true;
             return;
         }
 
-        node.Log.Warning("this node was removed from the cluster and is stopping; to add it again, start it with an empty data directory");
+        node.Log.Warning(
+            "this node was removed from the cluster and is stopping; to add it again, start it with an empty data directory"
+        );
         _began.TrySetResult();
         _removed.TrySetResult();
     }
@@ -59,11 +66,17 @@ internal sealed class Removal(NodeShared node)
     public void NotifyNonMembers(ShardReplica shard, PeerTable peers)
     {
         RaftNode raft = shard.Raft;
-        if (!raft.LeaderReady || raft.Membership is not { IsJoint: false } membership || raft.MembershipIndex > raft.CommitIndex) return;
+        if (!raft.LeaderReady || raft.Membership is not { IsJoint: false } membership || raft.MembershipIndex > raft.CommitIndex)
+            return;
         foreach (NodeId peer in peers.ConnectedPeers())
         {
-            bool isRemoved = membership.Find(peer) is not { } member || (member.Incarnation == ClusterChangeStep.PlaceholderIncarnation && peers.HandshakeOf(peer) is { Blank: false });
-            if (isRemoved) NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.Removed, (ulong)raft.MembershipIndex.Value);
+            bool isRemoved =
+                membership.Find(peer) is not { } member
+                || (
+                    member.Incarnation == ClusterChangeStep.PlaceholderIncarnation && peers.HandshakeOf(peer) is { Blank: false }
+                );
+            if (isRemoved)
+                NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.Removed, (ulong)raft.MembershipIndex.Value);
         }
     }
 

@@ -11,7 +11,8 @@ internal static class NodeMessage
 
     public static void Handle(ReplicaLoop loop, NodeId peer, ShardId shardId, ReadOnlyMemory<byte> payload, long nowMicroseconds)
     {
-        if (shardId.Value >= loop.Shards.Count || payload.IsEmpty) return;
+        if (shardId.Value >= loop.Shards.Count || payload.IsEmpty)
+            return;
         ShardReplica shard = loop.Shard(shardId);
         var kind = (NodeMessageKind)payload.Span[0];
         ulong[] numbers = kind == NodeMessageKind.Commands ? [] : NodeMessageCodec.NumbersOf(payload.Span);
@@ -64,12 +65,27 @@ internal static class NodeMessage
 
     /// <summary>Handles messages about membership and leadership changes.</summary>
     private static void HandleChange(
-        ReplicaLoop loop, NodeId peer, ShardReplica shard, NodeMessageKind kind, ulong[] numbers, ReadOnlySpan<byte> payload, long nowMicroseconds)
+        ReplicaLoop loop,
+        NodeId peer,
+        ShardReplica shard,
+        NodeMessageKind kind,
+        ulong[] numbers,
+        ReadOnlySpan<byte> payload,
+        long nowMicroseconds
+    )
     {
         switch (kind, numbers)
         {
             case (NodeMessageKind.Change, [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, ..]):
-                loop.Changes.OnRequest(peer, shard, number, (ClusterChangeKind)change, new NodeId((int)node), payload[ChangeHeaderBytes..], nowMicroseconds);
+                loop.Changes.OnRequest(
+                    peer,
+                    shard,
+                    number,
+                    (ClusterChangeKind)change,
+                    new NodeId((int)node),
+                    payload[ChangeHeaderBytes..],
+                    nowMicroseconds
+                );
                 break;
             case (NodeMessageKind.ChangeReply, [var number, <= byte.MaxValue and var result]):
                 loop.Changes.OnResponse(number, (ClusterChangeResult)result);
@@ -82,10 +98,19 @@ internal static class NodeMessage
 
     /// <summary>Registers a lease request that the peer forwarded for one of its clients.</summary>
     private static void HandleLease(
-        ReplicaLoop loop, NodeId peer, ShardReplica shard, ulong number, ReadOnlyMemory<byte> body, long waitUntilMicroseconds)
+        ReplicaLoop loop,
+        NodeId peer,
+        ShardReplica shard,
+        ulong number,
+        ReadOnlyMemory<byte> body,
+        long waitUntilMicroseconds
+    )
     {
-        if (loop.IncarnationOf(peer) is not { } origin) return;
-        if (shard.CannotServe) shard.Proposals.Reject(peer, NotAppliedReason.NoLeader, number);
-        else shard.Apply.Post(() => shard.Apply.Leases.Arrive(peer, origin, number, body, waitUntilMicroseconds));
+        if (loop.IncarnationOf(peer) is not { } origin)
+            return;
+        if (shard.CannotServe)
+            shard.Proposals.Reject(peer, NotAppliedReason.NoLeader, number);
+        else
+            shard.Apply.Post(() => shard.Apply.Leases.Arrive(peer, origin, number, body, waitUntilMicroseconds));
     }
 }

@@ -42,7 +42,8 @@ internal static class NodeMessageCodec
         for (; count < MaxNumbers; count++)
         {
             int bytes = BytesOf((NodeMessageKind)payload[0], count);
-            if (payload.Length < at + bytes) break;
+            if (payload.Length < at + bytes)
+                break;
             numbers[count] = bytes == 1 ? payload[at] : BinaryPrimitives.ReadUInt64LittleEndian(payload[at..]);
             at += bytes;
         }

@@ -5,8 +5,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Converts network events into inputs for the replica loop, decoding frames on the network's threads. <paramref name="onFailure"/>
-/// is called with the reason if the node must stop.
+/// Converts network events into inputs for the replica loop, decoding frames on the network's threads.
+/// <paramref name="onFailure"/> is called with the reason if the node must stop.
 /// </summary>
 internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Exception> onFailure) : IPeerHandler
 {
@@ -40,24 +40,30 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             replica.Peers.Disconnected(peer);
             replica.MembershipChanged();
             replica.Bootstrap.RemovePeer(peer);
-            foreach (ShardReplica shard in replica.Shards) shard.ConnectionLost(peer, now);
+            foreach (ShardReplica shard in replica.Shards)
+                shard.ConnectionLost(peer, now);
         });
     }
 
     public void Refused(NodeId? peer, string reason)
     {
-        if (ShouldLog(reason)) node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
+        if (ShouldLog(reason))
+            node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
     }
 
-    public void UnknownPeerDialed(Handshake theirs) => replica.Post(_ =>
-    {
-        if (replica.Peers.TryAdmit(theirs)) replica.MembershipChanged();
-    });
+    public void UnknownPeerDialed(Handshake theirs) =>
+        replica.Post(_ =>
+        {
+            if (replica.Peers.TryAdmit(theirs))
+                replica.MembershipChanged();
+        });
 
     public void AlreadyRunning(NodeId which, string reason)
     {
-        if (ShouldLog(reason)) node.Log.Error(reason);
-        if (which == node.Self) onFailure(new NodeStartException(reason));
+        if (ShouldLog(reason))
+            node.Log.Error(reason);
+        if (which == node.Self)
+            onFailure(new NodeStartException(reason));
     }
 
     public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload)
@@ -66,14 +72,17 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         {
             case FrameKind.Raft:
                 var messages = new List<Message>();
-                if (MessageCodec.TryDecode(payload, messages)) replica.PostInBatch(now => Step(peer, messages, now));
-                else node.Log.Warning($"node {peer} sent a malformed consensus frame");
+                if (MessageCodec.TryDecode(payload, messages))
+                    replica.PostInBatch(now => Step(peer, messages, now));
+                else
+                    node.Log.Warning($"node {peer} sent a malformed consensus frame");
                 break;
             case FrameKind.Forward:
                 replica.PostInBatch(now => NodeMessage.Handle(replica, peer, shard, payload, now));
                 break;
             case FrameKind.BootstrapResponse:
-                if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? answer)) replica.Post(_ => replica.Bootstrap.OnResponse(peer, answer));
+                if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? answer))
+                    replica.Post(_ => replica.Bootstrap.OnResponse(peer, answer));
                 break;
         }
     }
@@ -106,13 +115,16 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
     private void Step(NodeId peer, List<Message> messages, long nowMicroseconds)
     {
         // Drop a frame whose connection has closed in the meantime. Raft tolerates this like any late message.
-        if (replica.Peers.HandshakeOf(peer) is not { } handshake) return;
+        if (replica.Peers.HandshakeOf(peer) is not { } handshake)
+            return;
         foreach (Message message in messages)
         {
-            if (message.From != peer || message.Shard.Value >= replica.Shards.Count) continue;
+            if (message.From != peer || message.Shard.Value >= replica.Shards.Count)
+                continue;
             ShardReplica shard = replica.Shard(message.Shard);
             message.FromIncarnation = handshake.Incarnation;
-            if (message.WallUnixMs != 0) shard.Clock.Observe(peer, message.WallUnixMs);
+            if (message.WallUnixMs != 0)
+                shard.Clock.Observe(peer, message.WallUnixMs);
             replica.Bootstrap.DetectRunningCluster(shard, message);
             shard.Raft.Step(message, nowMicroseconds / 1000);
         }
@@ -124,8 +136,10 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         lock (_gate)
         {
             long now = node.Clock.MonotonicMicroseconds;
-            if (_refusals.TryGetValue(reason, out long last) && now - last < RepeatMicroseconds) return false;
-            if (_refusals.Count > 1000) _refusals.Clear();
+            if (_refusals.TryGetValue(reason, out long last) && now - last < RepeatMicroseconds)
+                return false;
+            if (_refusals.Count > 1000)
+                _refusals.Clear();
             _refusals[reason] = now;
             return true;
         }

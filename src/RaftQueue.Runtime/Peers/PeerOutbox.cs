@@ -18,7 +18,8 @@ internal sealed class PeerOutbox(NodeShared node)
 
     public void Add(Message message)
     {
-        if (!_peers.TryGetValue(message.To, out Lanes? lanes)) _peers.Add(message.To, lanes = new Lanes());
+        if (!_peers.TryGetValue(message.To, out Lanes? lanes))
+            _peers.Add(message.To, lanes = new Lanes());
         (message.Entries.Count == 0 ? lanes.Urgent : lanes.Bulk).Add(message);
     }
 
@@ -27,7 +28,8 @@ internal sealed class PeerOutbox(NodeShared node)
         long wall = node.Clock.WallUnixMs;
         foreach ((NodeId peer, Lanes lanes) in _peers)
         {
-            if (lanes.Urgent.Count > 0) Send(peer, lanes.Urgent, 0, lanes.Urgent.Count, wall, urgent: true);
+            if (lanes.Urgent.Count > 0)
+                Send(peer, lanes.Urgent, 0, lanes.Urgent.Count, wall, urgent: true);
             SendBulk(peer, lanes.Bulk, wall);
             lanes.Urgent.Clear();
             lanes.Bulk.Clear();
@@ -44,7 +46,8 @@ internal sealed class PeerOutbox(NodeShared node)
             while (end < messages.Count)
             {
                 bytes += MessageCodec.EncodedBytes(messages[end]);
-                if (end > start && bytes > MaxFrameEntryBytes) break;
+                if (end > start && bytes > MaxFrameEntryBytes)
+                    break;
                 end++;
             }
 
@@ -56,7 +59,8 @@ internal sealed class PeerOutbox(NodeShared node)
     private void Send(NodeId peer, List<Message> messages, int start, int count, long wall, bool urgent)
     {
         List<Message> part = count == messages.Count ? messages : messages.GetRange(start, count);
-        foreach (Message message in part) message.WallUnixMs = wall;
+        foreach (Message message in part)
+            message.WallUnixMs = wall;
         _buffer.Clear();
         ReadOnlyMemory<byte> rest = default;
         if (part is [{ Entries: [{ SizeBytes: > FrameHeader.MaxPayloadBytes } entry] } alone])

@@ -20,12 +20,14 @@ internal sealed class PeerTable(NodeShared node)
 
     public Handshake? HandshakeOf(NodeId peer)
     {
-        lock (_gate) return _connected.GetValueOrDefault(peer);
+        lock (_gate)
+            return _connected.GetValueOrDefault(peer);
     }
 
     public void Connected(NodeId peer, Handshake theirs)
     {
-        lock (_gate) _connected[peer] = theirs;
+        lock (_gate)
+            _connected[peer] = theirs;
     }
 
     /// <summary>
@@ -39,12 +41,14 @@ internal sealed class PeerTable(NodeShared node)
     public void Disconnected(NodeId peer)
     {
         _callers.Remove(peer);
-        lock (_gate) _connected.Remove(peer);
+        lock (_gate)
+            _connected.Remove(peer);
     }
 
     public List<NodeId> ConnectedPeers()
     {
-        lock (_gate) return [.. _connected.Keys];
+        lock (_gate)
+            return [.. _connected.Keys];
     }
 
     /// <summary>
@@ -58,16 +62,20 @@ internal sealed class PeerTable(NodeShared node)
         var peers = new SortedDictionary<NodeId, PeerAddress>();
         foreach (ShardReplica shard in shards)
         {
-            if (shard.Raft.Membership is not { } membership) continue;
+            if (shard.Raft.Membership is not { } membership)
+                continue;
             foreach (MemberInfo member in membership.Outgoing.Concat(membership.Learners).Concat(membership.Voters))
                 peers[member.Id] = new PeerAddress(member.Id, member.PeerAddress);
         }
 
-        foreach (MemberOptions member in node.Options.Members) peers.TryAdd(member.Id, new PeerAddress(member.Id, member.Peer));
+        foreach (MemberOptions member in node.Options.Members)
+            peers.TryAdd(member.Id, new PeerAddress(member.Id, member.Peer));
 
-        foreach (PeerAddress caller in _callers.Values) peers.TryAdd(caller.Id, caller);
+        foreach (PeerAddress caller in _callers.Values)
+            peers.TryAdd(caller.Id, caller);
         // Stay connected to former members so that they can be notified of their removal.
-        foreach (NodeId connected in ConnectedPeers()) peers.TryAdd(connected, new PeerAddress(connected, HandshakeOf(connected)!.PeerAddress));
+        foreach (NodeId connected in ConnectedPeers())
+            peers.TryAdd(connected, new PeerAddress(connected, HandshakeOf(connected)!.PeerAddress));
         peers.Remove(node.Self);
         node.Network.UpdatePeers([.. peers.Values]);
     }

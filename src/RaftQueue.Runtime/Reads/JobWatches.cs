@@ -23,10 +23,12 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     /// <summary>Returns false if the limit on waiting reads has been reached.</summary>
     public bool TryAdd(PendingJobRead read)
     {
-        if (_open >= MaxWatches) return false;
+        if (_open >= MaxWatches)
+            return false;
         _byDeadline.RemoveCompleted(_open);
         _open++;
-        if (!_byJob.TryGetValue(read.Job, out List<PendingJobRead>? list)) _byJob.Add(read.Job, list = []);
+        if (!_byJob.TryGetValue(read.Job, out List<PendingJobRead>? list))
+            _byJob.Add(read.Job, list = []);
         list.Add(read);
         _byDeadline.Add(read, read.WaitUntilMicroseconds);
         return true;
@@ -35,7 +37,8 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     /// <summary>Removes a read whose caller has left.</summary>
     public void Remove(PendingJobRead read)
     {
-        if (read.IsCompleted) return;
+        if (read.IsCompleted)
+            return;
         _open--;
         RemoveFromJob(read);
         read.Undecided();
@@ -43,13 +46,16 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
 
     public void Applied(ApplyOutput output)
     {
-        if (_byJob.Count == 0) return;
+        if (_byJob.Count == 0)
+            return;
         foreach (JobId job in output.Finished)
         {
-            if (!_byJob.Remove(job, out List<PendingJobRead>? list)) continue;
+            if (!_byJob.Remove(job, out List<PendingJobRead>? list))
+                continue;
             if (output.Awaited.TryGetValue(job, out byte[]? shown))
             {
-                foreach (PendingJobRead read in list) read.Finished = new ReadOutcome(true, true, job.Shard, apply.Store.AppliedIndex, shown);
+                foreach (PendingJobRead read in list)
+                    read.Finished = new ReadOutcome(true, true, job.Shard, apply.Store.AppliedIndex, shown);
             }
 
             Finish(list);
@@ -64,7 +70,8 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     {
         foreach ((JobId job, List<PendingJobRead> list) in _byJob.ToList())
         {
-            if (!apply.Store.IsFinished(job, out bool exists) && exists) continue;
+            if (!apply.Store.IsFinished(job, out bool exists) && exists)
+                continue;
             _byJob.Remove(job);
             Finish(list);
         }
@@ -79,14 +86,16 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
         while (_finished.TryDequeue(out PendingJobRead? read))
         {
             ServeOne(read);
-            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds) return nowMicroseconds;
+            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds)
+                return nowMicroseconds;
         }
 
         while (_byDeadline.TryTake(nowMicroseconds, out PendingJobRead? read))
         {
             RemoveFromJob(read);
             ServeOne(read);
-            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds) return nowMicroseconds;
+            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds)
+                return nowMicroseconds;
         }
 
         return _byDeadline.Next;
@@ -94,24 +103,28 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
 
     private void RemoveFromJob(PendingJobRead read)
     {
-        if (_byJob.TryGetValue(read.Job, out List<PendingJobRead>? list) && list.Remove(read) && list.Count == 0) _byJob.Remove(read.Job);
+        if (_byJob.TryGetValue(read.Job, out List<PendingJobRead>? list) && list.Remove(read) && list.Count == 0)
+            _byJob.Remove(read.Job);
     }
 
     private void Finish(List<PendingJobRead> reads)
     {
-        foreach (PendingJobRead read in reads) _finished.Enqueue(read);
+        foreach (PendingJobRead read in reads)
+            _finished.Enqueue(read);
     }
 
     private void ServeOne(PendingJobRead read)
     {
-        if (read.IsCompleted) return;
+        if (read.IsCompleted)
+            return;
         _open--;
         read.Respond(apply);
     }
 
     public void Abandon()
     {
-        while (_byDeadline.TryTake(long.MaxValue, out PendingJobRead? read)) read.Undecided();
+        while (_byDeadline.TryTake(long.MaxValue, out PendingJobRead? read))
+            read.Undecided();
         _byJob.Clear();
         _finished.Clear();
         _open = 0;

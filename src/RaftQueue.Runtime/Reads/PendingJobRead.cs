@@ -9,8 +9,8 @@ internal sealed class PendingJobRead(
     bool withPayload,
     long arrivedMicroseconds,
     long waitUntilMicroseconds,
-    TaskCompletionSource<ReadOutcome> completion)
-    : PendingUserRead(job.Shard, arrivedMicroseconds, completion)
+    TaskCompletionSource<ReadOutcome> completion
+) : PendingUserRead(job.Shard, arrivedMicroseconds, completion)
 {
     private bool _isWatching;
     private bool _isAbandoned;
@@ -35,7 +35,8 @@ internal sealed class PendingJobRead(
 
         bool finished = apply.Store.IsFinished(job, out bool exists);
         _isWatching = exists && !finished && waitUntilMicroseconds > ArrivedMicroseconds && apply.Watches.TryAdd(this);
-        if (!_isWatching) Respond(apply);
+        if (!_isWatching)
+            Respond(apply);
     }
 
     /// <summary>
@@ -44,7 +45,8 @@ internal sealed class PendingJobRead(
     public void CallerLeft(ShardApply apply)
     {
         _isAbandoned = true;
-        if (_isWatching) apply.Watches.Remove(this);
+        if (_isWatching)
+            apply.Watches.Remove(this);
     }
 
     /// <summary>Completes the read because the job has finished or the wait has expired.</summary>
@@ -52,8 +54,10 @@ internal sealed class PendingJobRead(
     {
         apply.ReadBuffer.Clear();
         bool found = apply.Store.TryWriteJob(job, withPayload, new MessagePackWriter(apply.ReadBuffer));
-        if (!found && Finished is { } finished) Complete(finished);
-        else CompleteFromBuffer(apply, found);
+        if (!found && Finished is { } finished)
+            Complete(finished);
+        else
+            CompleteFromBuffer(apply, found);
         Finished = null; // release it, because this read stays in a list until its deadline
     }
 }

@@ -63,8 +63,8 @@ internal sealed class PendingStateRead<TArgument>(
     long arrivedMicroseconds,
     TArgument argument,
     StateRead<TArgument> read,
-    TaskCompletionSource<ReadOutcome> completion)
-    : PendingUserRead(shard, arrivedMicroseconds, completion)
+    TaskCompletionSource<ReadOutcome> completion
+) : PendingUserRead(shard, arrivedMicroseconds, completion)
 {
     public override void Execute(ShardApply apply)
     {

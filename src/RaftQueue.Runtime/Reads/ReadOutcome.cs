@@ -6,12 +6,7 @@ namespace RaftQueue.Runtime;
 /// The outcome of a read. <see cref="Decided"/> is false if no leader confirmed the read in time or if this node
 /// <see cref="IsBehind"/>. <see cref="Index"/> is the applied index at which the read ran.
 /// </summary>
-public readonly record struct ReadOutcome(
-    bool Decided,
-    bool Found,
-    ShardId Shard,
-    LogIndex Index,
-    ReadOnlyMemory<byte> Result)
+public readonly record struct ReadOutcome(bool Decided, bool Found, ShardId Shard, LogIndex Index, ReadOnlyMemory<byte> Result)
 {
     /// <summary>Whether a leader confirmed the read, but this node did not apply the confirmed index in time.</summary>
     public bool IsBehind { get; private init; }

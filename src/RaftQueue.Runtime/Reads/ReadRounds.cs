@@ -28,15 +28,19 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// <summary>Starts a round for all collected reads.</summary>
     public void Flush(long nowMicroseconds)
     {
-        if (_collecting.Count == 0 || nowMicroseconds < _notBefore) return;
+        if (_collecting.Count == 0 || nowMicroseconds < _notBefore)
+            return;
         NodeId leader = replica.Raft.Leader;
-        if (leader.IsNone || replica.CannotServe) return;
+        if (leader.IsNone || replica.CannotServe)
+            return;
         ulong context = ++_lastContext;
-        if (leader != node.Self && !NodeMessageCodec.Send(node, leader, replica.Shard, NodeMessageKind.ReadIndex, context)) return;
+        if (leader != node.Self && !NodeMessageCodec.Send(node, leader, replica.Shard, NodeMessageKind.ReadIndex, context))
+            return;
         _local.Add(context, new ReadBatch(_collecting, nowMicroseconds));
         _collecting = [];
         _notBefore = 0;
-        if (leader == node.Self) replica.Raft.RequestRead(context, nowMicroseconds / 1000);
+        if (leader == node.Self)
+            replica.Raft.RequestRead(context, nowMicroseconds / 1000);
     }
 
     /// <summary>
@@ -44,7 +48,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// </summary>
     public void SampleClocks(long nowMicroseconds)
     {
-        if (_clockContext != 0) return;
+        if (_clockContext != 0)
+            return;
         _clockContext = ++_lastContext;
         replica.Raft.RequestRead(_clockContext, nowMicroseconds / 1000);
     }
@@ -69,7 +74,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         if (result.Context == _clockContext)
         {
             _clockContext = 0;
-            if (result.Granted) replica.Clock.OnMajoritySampled(replica.Raft.Membership!.Voters);
+            if (result.Granted)
+                replica.Clock.OnMajoritySampled(replica.Raft.Membership!.Voters);
             return;
         }
 
@@ -85,7 +91,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// <summary>Handles the response of the leader, which may be this node, to one of this node's rounds.</summary>
     public void OnResponse(ulong context, bool granted, LogIndex index, long nowMicroseconds)
     {
-        if (!_local.Remove(context, out ReadBatch? batch)) return;
+        if (!_local.Remove(context, out ReadBatch? batch))
+            return;
         if (granted)
         {
             replica.Apply.AddReads(batch.Reads, index);
@@ -101,7 +108,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     {
         foreach ((ulong context, (NodeId from, _)) in _remote)
         {
-            if (from == peer) _remote.Remove(context);
+            if (from == peer)
+                _remote.Remove(context);
         }
     }
 
@@ -110,7 +118,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// </summary>
     public void LeaderChanged()
     {
-        foreach (ReadBatch batch in _local.Values) _collecting.AddRange(batch.Reads);
+        foreach (ReadBatch batch in _local.Values)
+            _collecting.AddRange(batch.Reads);
         _local.Clear();
         _remote.Clear();
         _clockContext = 0;
@@ -122,14 +131,16 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     {
         foreach ((ulong context, ReadBatch batch) in _local)
         {
-            if (nowMicroseconds - batch.SentMicroseconds <= ResendMicroseconds) continue;
+            if (nowMicroseconds - batch.SentMicroseconds <= ResendMicroseconds)
+                continue;
             _local.Remove(context);
             _collecting.AddRange(batch.Reads);
         }
         long limit = nowMicroseconds - (node.Options.LeaderWaitMs * 1000L);
         for (int i = _collecting.Count - 1; i >= 0; i--)
         {
-            if (_collecting[i].ArrivedMicroseconds > limit) continue;
+            if (_collecting[i].ArrivedMicroseconds > limit)
+                continue;
             _collecting[i].Undecided();
             _collecting.RemoveAt(i);
         }
@@ -139,10 +150,19 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     public void Abandon()
     {
         LeaderChanged();
-        foreach (PendingRead read in _collecting) read.Undecided();
+        foreach (PendingRead read in _collecting)
+            read.Undecided();
         _collecting.Clear();
     }
 
     private void Reply(NodeId to, ulong batch, bool granted, LogIndex index) =>
-        NodeMessageCodec.Send(node, to, replica.Shard, NodeMessageKind.ReadIndexReply, batch, granted ? 1ul : 0, (ulong)index.Value);
+        NodeMessageCodec.Send(
+            node,
+            to,
+            replica.Shard,
+            NodeMessageKind.ReadIndexReply,
+            batch,
+            granted ? 1ul : 0,
+            (ulong)index.Value
+        );
 }

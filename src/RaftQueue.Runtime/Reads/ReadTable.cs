@@ -11,7 +11,8 @@ internal sealed class ReadTable(int maxReads)
     {
         get
         {
-            lock (_gate) return _reads.Count;
+            lock (_gate)
+                return _reads.Count;
         }
     }
 
@@ -19,26 +20,31 @@ internal sealed class ReadTable(int maxReads)
     public bool TryAdd(PendingRead read)
     {
         read.Table = this;
-        lock (_gate) return !_isClosed && _reads.Count < maxReads && _reads.Add(read);
+        lock (_gate)
+            return !_isClosed && _reads.Count < maxReads && _reads.Add(read);
     }
 
     /// <summary>Stops accepting reads.</summary>
     public void Close()
     {
-        lock (_gate) _isClosed = true;
+        lock (_gate)
+            _isClosed = true;
     }
 
     /// <summary>Removes a completed read.</summary>
     public void Remove(PendingRead read)
     {
-        lock (_gate) _reads.Remove(read);
+        lock (_gate)
+            _reads.Remove(read);
     }
 
     /// <summary>Completes the remaining reads as undecided after the node has stopped.</summary>
     public void Abandon()
     {
         PendingRead[] open;
-        lock (_gate) open = [.. _reads];
-        foreach (PendingRead read in open) read.Undecided();
+        lock (_gate)
+            open = [.. _reads];
+        foreach (PendingRead read in open)
+            read.Undecided();
     }
 }

@@ -28,24 +28,28 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
         {
             _byIndex.Dequeue();
             read.Execute(apply);
-            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds) break;
+            if (node.Clock.MonotonicMicroseconds - nowMicroseconds >= SliceMicroseconds)
+                break;
         }
 
-        if (_byIndex.Count == 0) return ILoopBody.Never;
+        if (_byIndex.Count == 0)
+            return ILoopBody.Never;
         if (nowMicroseconds >= _sweepAt)
         {
             _sweepAt = nowMicroseconds + SweepMicroseconds;
             GiveUpOverdue(nowMicroseconds - (node.Options.RequestTimeoutMs * 1000L));
         }
 
-        if (_byIndex.Count == 0) return ILoopBody.Never;
+        if (_byIndex.Count == 0)
+            return ILoopBody.Never;
         return _byIndex.TryPeek(out _, out long first) && first <= apply.Store.AppliedIndex.Value ? nowMicroseconds : _sweepAt;
     }
 
     /// <summary>Completes all reads as undecided because the node is stopping.</summary>
     public void Abandon()
     {
-        while (_byIndex.TryDequeue(out PendingRead? read, out _)) read.Undecided();
+        while (_byIndex.TryDequeue(out PendingRead? read, out _))
+            read.Undecided();
     }
 
     private void GiveUpOverdue(long arrivedBefore)

@@ -8,7 +8,12 @@ namespace RaftQueue.Runtime;
 /// publishes the progress. Pages that no peer had are requested again later, as long as the newest checkpoint contains them. Used
 /// on the replica loop, except for <see cref="RunningTasks"/>.
 /// </summary>
-internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client)
+internal sealed class CorruptPageTracker(
+    NodeShared node,
+    CheckpointLoop checkpoints,
+    CheckpointFiles files,
+    ITransferClient client
+)
 {
     private const long RetryMicroseconds = 10_000_000;
     private const int MaxPages = 4_096;
@@ -22,14 +27,16 @@ internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpo
         ShardRepairs? known;
         lock (_gate)
         {
-            if (!_shards.TryGetValue(shard, out known)) _shards.Add(shard, known = new ShardRepairs(shard, link));
+            if (!_shards.TryGetValue(shard, out known))
+                _shards.Add(shard, known = new ShardRepairs(shard, link));
         }
 
         foreach (PageName page in pages)
         {
             // Beyond this limit, repairing single pages is pointless. The next start verifies everything and installs a peer's
             // checkpoint.
-            if (known.Pages.Count < MaxPages) known.Pages.Add(page);
+            if (known.Pages.Count < MaxPages)
+                known.Pages.Add(page);
         }
 
         known.PublishStatus();
@@ -40,9 +47,11 @@ internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpo
     {
         foreach (ShardRepairs shard in _shards.Values)
         {
-            if (shard.Running is { IsFinished: true } finished) End(shard, finished, nowMicroseconds);
+            if (shard.Running is { IsFinished: true } finished)
+                End(shard, finished, nowMicroseconds);
             bool isDue = shard.Pages.Count > 0 && nowMicroseconds >= shard.NotBefore;
-            if (isDue && shard.Running is null && !stopping.IsCancellationRequested) Begin(shard, peers, stopping);
+            if (isDue && shard.Running is null && !stopping.IsCancellationRequested)
+                Begin(shard, peers, stopping);
             shard.PublishStatus();
         }
     }
@@ -50,7 +59,8 @@ internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpo
     /// <summary>Returns the tasks of the repairs in progress. Thread-safe.</summary>
     public Task[] RunningTasks()
     {
-        lock (_gate) return [.. _shards.Values.Select(shard => shard.Running?.Completion ?? Task.CompletedTask)];
+        lock (_gate)
+            return [.. _shards.Values.Select(shard => shard.Running?.Completion ?? Task.CompletedTask)];
     }
 
     private void Begin(ShardRepairs shard, PeerTable peers, CancellationToken stopping)
@@ -59,18 +69,22 @@ internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpo
         connected.Sort();
         var repair = new PageRepair(node, files, client, shard.Shard, [.. shard.Pages], [.. connected], stopping);
         shard.Pages.Clear();
-        lock (_gate) shard.Running = repair;
+        lock (_gate)
+            shard.Running = repair;
         checkpoints.Post(repair);
     }
 
     private void End(ShardRepairs shard, PageRepair finished, long nowMicroseconds)
     {
-        lock (_gate) shard.Running = null;
-        if (finished.Failure is { } failure) throw new InvalidOperationException("repairing a checkpoint failed", failure);
+        lock (_gate)
+            shard.Running = null;
+        if (finished.Failure is { } failure)
+            throw new InvalidOperationException("repairing a checkpoint failed", failure);
         shard.Link.AddRepairedPages(finished.Repaired);
         shard.Done += finished.Repaired;
         shard.Bytes += finished.Bytes;
-        if (finished.Remaining.Count == 0) return;
+        if (finished.Remaining.Count == 0)
+            return;
         Add(shard.Shard, shard.Link, finished.Remaining);
         shard.NotBefore = nowMicroseconds + RetryMicroseconds;
     }
@@ -95,7 +109,8 @@ internal sealed class CorruptPageTracker(NodeShared node, CheckpointLoop checkpo
         {
             if (Pages.Count == 0 && Running is null)
             {
-                if (_isPublished) Link.Repair = null;
+                if (_isPublished)
+                    Link.Repair = null;
                 _isPublished = false;
                 Done = Bytes = 0;
                 return;

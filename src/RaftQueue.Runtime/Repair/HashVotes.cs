@@ -16,10 +16,18 @@ internal sealed class HashVotes
         int majority = (voters.Count / 2) + 1;
         var all = new Dictionary<NodeId, ulong>(_reported) { [self] = own };
         ulong[] reported = [.. voters.Where(voter => all.ContainsKey(voter.Id)).Select(voter => all[voter.Id])];
-        int largestOther = reported.Where(hash => hash != own).GroupBy(hash => hash).Select(same => same.Count()).DefaultIfEmpty().Max();
-        if (reported.Count(hash => hash == own) >= majority) return HashVerdict.Agreed;
-        if (largestOther >= majority) return HashVerdict.Outvoted;
-        if (reported.Length == voters.Count) return HashVerdict.NobodyAgrees;
+        int largestOther = reported
+            .Where(hash => hash != own)
+            .GroupBy(hash => hash)
+            .Select(same => same.Count())
+            .DefaultIfEmpty()
+            .Max();
+        if (reported.Count(hash => hash == own) >= majority)
+            return HashVerdict.Agreed;
+        if (largestOther >= majority)
+            return HashVerdict.Outvoted;
+        if (reported.Length == voters.Count)
+            return HashVerdict.NobodyAgrees;
         return largestOther > 0 ? HashVerdict.Doubted : HashVerdict.Open;
     }
 
@@ -28,7 +36,9 @@ internal sealed class HashVotes
 
     /// <summary>Returns whether a majority of the voters reported the same hash, not counting this node's own.</summary>
     public bool HaveMajority(IReadOnlyList<MemberInfo> voters) =>
-        _reported.Values.Any(hash => voters.Count(voter => _reported.TryGetValue(voter.Id, out ulong reported) && reported == hash) > voters.Count / 2);
+        _reported.Values.Any(hash =>
+            voters.Count(voter => _reported.TryGetValue(voter.Id, out ulong reported) && reported == hash) > voters.Count / 2
+        );
 }
 
 /// <summary>The result of comparing this node's hash at an index with those of the other voters.</summary>

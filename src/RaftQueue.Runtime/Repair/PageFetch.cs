@@ -31,15 +31,20 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
         for (int round = 0; ; round++)
         {
             (LogIndex _, NodeId[] sources) = wanted();
-            if (failedAttempts >= sources.Length || installer.Outcome == CheckpointOutcome.DiskFull) return false;
+            if (failedAttempts >= sources.Length || installer.Outcome == CheckpointOutcome.DiskFull)
+                return false;
             long before = installer.Progress.BytesFetched;
-            if (await TryFetchFromAsync(sources[round % sources.Length], wanted, stopping).ConfigureAwait(false)) return true;
+            if (await TryFetchFromAsync(sources[round % sources.Length], wanted, stopping).ConfigureAwait(false))
+                return true;
             failedAttempts = installer.Progress.BytesFetched > before ? 0 : failedAttempts + 1;
         }
     }
 
     private async Task<bool> TryFetchFromAsync(
-        NodeId from, Func<(LogIndex AtLeast, NodeId[] Sources)> wanted, CancellationToken stopping)
+        NodeId from,
+        Func<(LogIndex AtLeast, NodeId[] Sources)> wanted,
+        CancellationToken stopping
+    )
     {
         TransferOpening opening = await client.OpenAsync(from, transfer.Shard, wanted().AtLeast, stopping).ConfigureAwait(false);
         if (!opening.IsOpen)
@@ -52,11 +57,14 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
         for (int renewals = 0; TrySetTarget(from, stream.Info.Span, wanted().AtLeast); renewals++)
         {
             PumpResult end = await PumpAsync(from, stream, stopping).ConfigureAwait(false);
-            if (end == PumpResult.Failed) return false;
+            if (end == PumpResult.Failed)
+                return false;
             // The leader's log may have been truncated past this checkpoint during the transfer. In that case, fetch a newer one.
-            if (end == PumpResult.Complete && (installer.Info!.Index >= wanted().AtLeast || renewals >= MaxRenewals)) return true;
+            if (end == PumpResult.Complete && (installer.Info!.Index >= wanted().AtLeast || renewals >= MaxRenewals))
+                return true;
             TransferOutcome reopened = await stream.ReopenAsync(wanted().AtLeast, stopping).ConfigureAwait(false);
-            if (reopened != TransferOutcome.Opened) return false;
+            if (reopened != TransferOutcome.Opened)
+                return false;
         }
 
         return false;
@@ -68,8 +76,10 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
     /// </summary>
     private bool TrySetTarget(NodeId from, ReadOnlySpan<byte> offered, LogIndex atLeast)
     {
-        bool usable = CheckpointInfoCodec.Decode(offered) is { } checkpoint
-            && checkpoint.Info.Shard == transfer.Shard && checkpoint.Info.Index >= atLeast
+        bool usable =
+            CheckpointInfoCodec.Decode(offered) is { } checkpoint
+            && checkpoint.Info.Shard == transfer.Shard
+            && checkpoint.Info.Index >= atLeast
             && MembershipRecord.TryDecode(checkpoint.Info.Membership, out _);
         if (!usable)
         {
@@ -93,19 +103,26 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
             while (!gone && stream.Outstanding < TransferLimits.MaxOutstanding)
             {
                 int count = installer.TakeWanted(_names);
-                if (count == 0) break;
-                if (await stream.RequestAsync(_names.AsMemory(0, count), stopping).ConfigureAwait(false) is { } reason) return Failed(from, reason);
+                if (count == 0)
+                    break;
+                if (await stream.RequestAsync(_names.AsMemory(0, count), stopping).ConfigureAwait(false) is { } reason)
+                    return Failed(from, reason);
             }
 
-            if (stream.Outstanding == 0) break;
+            if (stream.Outstanding == 0)
+                break;
             TransferReadResult response = await stream.ReadAsync(stopping).ConfigureAwait(false);
-            if (response.Broken is { } broken) return Failed(from, broken);
+            if (response.Broken is { } broken)
+                return Failed(from, broken);
             gone |= response.IsGone;
-            if (!gone && !TryStorePages(response)) return Failed(from, "it sent a page that does not match the requested one");
-            if (++_responses % ReportEvery == 0) transfer.ReportProgress(installer.IsComparing ? "comparing" : "fetching", from);
+            if (!gone && !TryStorePages(response))
+                return Failed(from, "it sent a page that does not match the requested one");
+            if (++_responses % ReportEvery == 0)
+                transfer.ReportProgress(installer.IsComparing ? "comparing" : "fetching", from);
         }
 
-        if (gone) return PumpResult.Gone;
+        if (gone)
+            return PumpResult.Gone;
         return installer.HasAll ? PumpResult.Complete : Failed(from, $"it does not have all pages ({installer.Outcome})");
     }
 
@@ -114,9 +131,11 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
         ReadOnlySpan<byte> contents = response.Contents.Span;
         for (int i = 0; i < response.Names.Count; i++)
         {
-            if (!response.Found[i]) continue;
+            if (!response.Found[i])
+                continue;
             int length = response.Names[i].ContentBytes;
-            if (!installer.Accept(response.Names[i], contents[..length])) return false;
+            if (!installer.Accept(response.Names[i], contents[..length]))
+                return false;
             contents = contents[length..];
         }
 

@@ -11,8 +11,14 @@ namespace RaftQueue.Runtime;
 /// peer has remain corrupt until they are needed or until the next start, which verifies every page.
 /// </summary>
 internal sealed class PageRepair(
-    NodeShared node, CheckpointFiles files, ITransferClient client, ShardId shard, PageName[] pages, NodeId[] sources, CancellationToken stopping)
-    : ICheckpointJob
+    NodeShared node,
+    CheckpointFiles files,
+    ITransferClient client,
+    ShardId shard,
+    PageName[] pages,
+    NodeId[] sources,
+    CancellationToken stopping
+) : ICheckpointJob
 {
     private readonly List<PageName> _remaining = [.. pages];
     private readonly List<PageName> _written = [];
@@ -87,13 +93,16 @@ internal sealed class PageRepair(
     private async Task WriteFromAsync(NodeId from, CheckpointReader own)
     {
         TransferOpening opening = await client.OpenAsync(from, shard, LogIndex.Zero, stopping).ConfigureAwait(false);
-        if (!opening.IsOpen) return;
+        if (!opening.IsOpen)
+            return;
         await using ITransferStream stream = opening.Stream;
         foreach (PageName[] names in _remaining.Chunk(TransferLimits.MaxNames).ToList())
         {
-            if (await stream.RequestAsync(names, stopping).ConfigureAwait(false) is not null) return;
+            if (await stream.RequestAsync(names, stopping).ConfigureAwait(false) is not null)
+                return;
             TransferReadResult response = await stream.ReadAsync(stopping).ConfigureAwait(false);
-            if (response.Broken is not null || response.IsGone) return;
+            if (response.Broken is not null || response.IsGone)
+                return;
             Write(response, own);
         }
     }
@@ -103,9 +112,11 @@ internal sealed class PageRepair(
         ReadOnlySpan<byte> contents = response.Contents.Span;
         for (int i = 0; i < response.Names.Count; i++)
         {
-            if (!response.Found[i]) continue;
+            if (!response.Found[i])
+                continue;
             int length = response.Names[i].ContentBytes;
-            if (own.TryRepair(response.Names[i], contents[..length])) _written.Add(response.Names[i]);
+            if (own.TryRepair(response.Names[i], contents[..length]))
+                _written.Add(response.Names[i]);
             contents = contents[length..];
             Volatile.Write(ref _bytes, _bytes + length);
         }
@@ -114,9 +125,11 @@ internal sealed class PageRepair(
     /// <summary>Syncs the repaired pages. They total at most 16 MiB, so this does not delay the log's fsync for long.</summary>
     private void SyncRepaired(CheckpointReader own)
     {
-        if (_written.Count == 0) return;
+        if (_written.Count == 0)
+            return;
         own.SyncRepairs();
-        foreach (PageName name in _written) _remaining.Remove(name);
+        foreach (PageName name in _written)
+            _remaining.Remove(name);
         _repaired += _written.Count;
         _open = _remaining.Count;
         _written.Clear();

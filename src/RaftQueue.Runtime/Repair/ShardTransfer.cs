@@ -11,8 +11,13 @@ namespace RaftQueue.Runtime;
 /// checkpoint loop and the network; the replica loop specifies what is needed.
 /// </summary>
 internal sealed class ShardTransfer(
-    NodeShared node, CheckpointLoop checkpoints, CheckpointFiles files, ITransferClient client, ShardApply apply, CancellationToken stopping)
-    : ICheckpointJob
+    NodeShared node,
+    CheckpointLoop checkpoints,
+    CheckpointFiles files,
+    ITransferClient client,
+    ShardApply apply,
+    CancellationToken stopping
+) : ICheckpointJob
 {
     private const long PollMicroseconds = 1_000;
     private const long PauseMicroseconds = 500_000;
@@ -45,7 +50,8 @@ internal sealed class ShardTransfer(
     {
         get
         {
-            lock (_gate) return _step == Step.Finished;
+            lock (_gate)
+                return _step == Step.Finished;
         }
     }
 
@@ -65,7 +71,8 @@ internal sealed class ShardTransfer(
             _wantedAt = nowMicroseconds;
             bool begins = _step == Step.New;
             bool resumes = _step == Step.Paused && nowMicroseconds >= _pausedUntil;
-            if (!begins && !resumes) return;
+            if (!begins && !resumes)
+                return;
             _step = begins ? Step.Claimed : Step.Fetching;
         }
 
@@ -79,7 +86,8 @@ internal sealed class ShardTransfer(
     {
         lock (_gate)
         {
-            if (_step != Step.Paused || nowMicroseconds - Math.Max(_wantedAt, _pausedUntil) < IdleTimeoutMicroseconds) return;
+            if (_step != Step.Paused || nowMicroseconds - Math.Max(_wantedAt, _pausedUntil) < IdleTimeoutMicroseconds)
+                return;
             _step = Step.Installing;
         }
 
@@ -126,7 +134,8 @@ internal sealed class ShardTransfer(
         Installer?.Dispose();
         apply.Link.AddFetchedBytes(Installer?.Progress.BytesFetched ?? 0);
         apply.Link.Transfer = null;
-        if (releasesClaim) checkpoints.End(Shard);
+        if (releasesClaim)
+            checkpoints.End(Shard);
         lock (_gate)
         {
             Failure = failure;
@@ -140,7 +149,13 @@ internal sealed class ShardTransfer(
         InstallProgress progress = Installer!.Progress;
         LogIndex index = Installer.Info?.Index ?? LogIndex.Zero;
         apply.Link.Transfer = new TransferStatus(
-            phase, from, index, progress.PagesFetched, progress.PagesNeeded, progress.BytesFetched);
+            phase,
+            from,
+            index,
+            progress.PagesFetched,
+            progress.PagesNeeded,
+            progress.BytesFetched
+        );
     }
 
     /// <summary>Publishes the progress of verifying the local pages.</summary>
@@ -148,7 +163,8 @@ internal sealed class ShardTransfer(
     {
         (long needed, long done) = Installer!.Verified;
         string phase = Installer.IsVerifyingOwn ? "verifying" : "resuming";
-        if (apply.Link.Transfer?.Phase != phase) node.Log.Info($"shard {Shard}: {phase}, {needed} local pages to read");
+        if (apply.Link.Transfer?.Phase != phase)
+            node.Log.Info($"shard {Shard}: {phase}, {needed} local pages to read");
         apply.Link.Transfer = new TransferStatus(phase, NodeId.None, LogIndex.Zero, done, needed, Bytes: 0);
     }
 
@@ -157,9 +173,12 @@ internal sealed class ShardTransfer(
         try
         {
             var fetch = new PageFetch(node, client, this, Installer!);
-            if (await fetch.RunAsync(Wanted, stopping).ConfigureAwait(false)) Install();
-            else if (Installer!.Outcome == CheckpointOutcome.DiskFull) GiveUpWithoutSpace();
-            else Pause();
+            if (await fetch.RunAsync(Wanted, stopping).ConfigureAwait(false))
+                Install();
+            else if (Installer!.Outcome == CheckpointOutcome.DiskFull)
+                GiveUpWithoutSpace();
+            else
+                Pause();
         }
         catch (OperationCanceledException)
         {
@@ -174,16 +193,20 @@ internal sealed class ShardTransfer(
 
     private (LogIndex AtLeast, NodeId[] Sources) Wanted()
     {
-        lock (_gate) return (_atLeast, _sources);
+        lock (_gate)
+            return (_atLeast, _sources);
     }
 
     private void Install()
     {
-        lock (_gate) _step = Step.Installing;
+        lock (_gate)
+            _step = Step.Installing;
         InstallProgress progress = Installer!.Progress;
         node.Log.Info(
-            $"shard {Shard}: received {progress.PagesFetched} pages of the checkpoint at {Installer.Info!.Index}, {progress.BytesFetched} bytes"
-            + $" were fetched, {Installer.CorruptPages} local pages were corrupt");
+            $"shard {Shard}: received {progress.PagesFetched} pages of the checkpoint at {Installer.Info!.Index}, "
+                + $"{progress.BytesFetched} bytes"
+                + $" were fetched, {Installer.CorruptPages} local pages were corrupt"
+        );
         checkpoints.Post(new InstallCheckpointJob(node, files, apply, this));
     }
 

@@ -14,15 +14,18 @@ internal sealed class StateHashResponder(ShardApply apply, NodeShared node)
 
     public void OnQuery(NodeId peer, LogIndex index)
     {
-        if (index <= apply.Store.AppliedIndex) Respond(peer, index);
-        else if (_waiting.Count < MaxWaiting) _waiting.Add((peer, index));
+        if (index <= apply.Store.AppliedIndex)
+            Respond(peer, index);
+        else if (_waiting.Count < MaxWaiting)
+            _waiting.Add((peer, index));
     }
 
     public void Serve()
     {
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
-            if (_waiting[i].Index > apply.Store.AppliedIndex) continue;
+            if (_waiting[i].Index > apply.Store.AppliedIndex)
+                continue;
             Respond(_waiting[i].Peer, _waiting[i].Index);
             _waiting.RemoveAt(i);
         }

@@ -34,7 +34,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     {
         CheckpointRoots roots = _shards[shard.Shard.Value].Roots;
         roots.Add(index, root);
-        if (shard.Raft.Membership is not { } membership) return;
+        if (shard.Raft.Membership is not { } membership)
+            return;
         // Announce the root before comparing, so that peers learn it even if this node stops as a result.
         AnnounceRoots(shard.Shard, roots, membership);
         CompareRoots(shard);
@@ -52,16 +53,23 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>Returns whether this node and every connected voter have a checkpoint at or after this index.</summary>
-    public bool AllHaveCheckpoint(ShardReplica shard, LogIndex index) => _shards[shard.Shard.Value].Roots.HeldByAll(
-        (shard.Raft.Membership?.Voters ?? []).Select(voter => voter.Id).Where(id => id != node.Self && shard.Loop.Peers.IsConnected(id))) >= index;
+    public bool AllHaveCheckpoint(ShardReplica shard, LogIndex index) =>
+        _shards[shard.Shard.Value]
+            .Roots.HeldByAll(
+                (shard.Raft.Membership?.Voters ?? [])
+                    .Select(voter => voter.Id)
+                    .Where(id => id != node.Self && shard.Loop.Peers.IsConnected(id))
+            ) >= index;
 
     public void Sweep(ReplicaLoop loop, long nowMicroseconds)
     {
-        if (nowMicroseconds - _comparedAt < CompareIntervalMicroseconds) return;
+        if (nowMicroseconds - _comparedAt < CompareIntervalMicroseconds)
+            return;
         _comparedAt = nowMicroseconds;
         foreach (ShardReplica shard in loop.Shards)
         {
-            if (shard.Raft.Membership is not { } membership) continue;
+            if (shard.Raft.Membership is not { } membership)
+                continue;
             EndRound(shard, membership.Voters, nowMicroseconds / 1000);
             BeginRound(shard, membership);
         }
@@ -70,7 +78,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// <summary>Handles a peer's state hash for the queried index.</summary>
     public void OnHashResponse(ShardReplica shard, NodeId peer, LogIndex index, ulong hash)
     {
-        if (_shards[shard.Shard.Value].Round is not { } round || round.Index != index || !IsVoter(shard, peer)) return;
+        if (_shards[shard.Shard.Value].Round is not { } round || round.Index != index || !IsVoter(shard, peer))
+            return;
         round.Votes.Add(peer, hash);
         StopIfDiverged(shard, Evaluate(shard, round), "state hash", index, round.Hash);
     }
@@ -78,9 +87,11 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// <summary>Handles the checkpoint roots that a peer announced. Malformed input is ignored.</summary>
     public void OnRootsReported(ShardReplica shard, NodeId peer, ReadOnlySpan<ulong> reported)
     {
-        if (!IsVoter(shard, peer)) return;
+        if (!IsVoter(shard, peer))
+            return;
         CheckpointRoots roots = _shards[shard.Shard.Value].Roots;
-        for (; reported is [<= long.MaxValue and var index, var root, ..]; reported = reported[2..]) roots.AddReported(peer, new LogIndex((long)index), root);
+        for (; reported is [<= long.MaxValue and var index, var root, ..]; reported = reported[2..])
+            roots.AddReported(peer, new LogIndex((long)index), root);
 
         CompareRoots(shard);
     }
@@ -93,8 +104,10 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private void CompareRoots(ShardReplica shard)
     {
-        if (shard.Raft.Membership is not { } membership) return;
-        (HashVerdict verdict, LogIndex index, ulong root) = _shards[shard.Shard.Value].Roots.Compare(node.Self, membership.Voters);
+        if (shard.Raft.Membership is not { } membership)
+            return;
+        (HashVerdict verdict, LogIndex index, ulong root) = _shards[shard.Shard.Value]
+            .Roots.Compare(node.Self, membership.Voters);
         UpdateAgreed(shard);
         UpdateInDoubt(shard, verdict);
         StopIfDiverged(shard, verdict, "page tree of the checkpoint", index, root);
@@ -104,23 +117,34 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     {
         shard.AgreedCheckpoint = _shards[shard.Shard.Value].Roots.Agreed;
         files.Agreed(shard.Shard, shard.AgreedCheckpoint);
-        if (shard.Raft.Role != Role.Leader) return;
+        if (shard.Raft.Role != Role.Leader)
+            return;
         long heardSinceMs = (node.Clock.MonotonicMicroseconds / 1000) - node.Options.ElectionTimeoutMs;
-        shard.CheckpointOfAll = _shards[shard.Shard.Value].Roots.HeldByAll(
-            shard.Raft.DescribePeers()
-                .Where(peer => !peer.IsLearner && peer.LastHeardMs >= heardSinceMs && !shard.SkipsCheckpoint.Contains(peer.Id))
-                .Select(peer => peer.Id));
+        shard.CheckpointOfAll = _shards[shard.Shard.Value]
+            .Roots.HeldByAll(
+                shard
+                    .Raft.DescribePeers()
+                    .Where(peer =>
+                        !peer.IsLearner && peer.LastHeardMs >= heardSinceMs && !shard.SkipsCheckpoint.Contains(peer.Id)
+                    )
+                    .Select(peer => peer.Id)
+            );
     }
 
     private void StopIfDiverged(ShardReplica shard, HashVerdict verdict, string what, LogIndex index, ulong hash)
     {
-        if (verdict is not (HashVerdict.Outvoted or HashVerdict.NobodyAgrees)) return;
+        if (verdict is not (HashVerdict.Outvoted or HashVerdict.NobodyAgrees))
+            return;
         bool outvoted = verdict == HashVerdict.Outvoted;
-        string others = outvoted ? "but a majority of the voters has a different one" : "and no majority of the voters agrees on any value";
+        string others = outvoted
+            ? "but a majority of the voters has a different one"
+            : "and no majority of the voters agrees on any value";
         string message = $"shard {shard.Shard}: {what} at index {index} is {hash:x16} on this node, {others}; stopping the node";
         node.Log.Error(message);
-        if (outvoted) files.TryMark(shard.Shard, StateMark.Repair);
-        else files.TryMarkForReplay(shard.Shard);
+        if (outvoted)
+            files.TryMark(shard.Shard, StateMark.Repair);
+        else
+            files.TryMarkForReplay(shard.Shard);
         throw new StateDivergedException(message);
     }
 
@@ -134,7 +158,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         if (comparison.Round is { } round)
         {
             HashVerdict verdict = Evaluate(shard, round);
-            if (verdict != HashVerdict.Open) comparison.HashDoubted = verdict == HashVerdict.Doubted;
+            if (verdict != HashVerdict.Open)
+                comparison.HashDoubted = verdict == HashVerdict.Doubted;
         }
 
         comparison.Roots.KeepOnly(voters);
@@ -145,11 +170,18 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         comparison.RootsDoubtedBefore = doubted;
         shard.OthersDiffer = comparison.Roots.OthersDiffer();
         shard.IsOpenElsewhere = comparison.Roots.IsUndecidedElsewhere(voters);
-        SetInDoubt(shard, comparison.HashDoubted || rootsDoubted, comparison.HashDoubted ? comparison.Round!.Index : index, nowMs);
+        SetInDoubt(
+            shard,
+            comparison.HashDoubted || rootsDoubted,
+            comparison.HashDoubted ? comparison.Round!.Index : index,
+            nowMs
+        );
         comparison.Rounds++;
         UpdateInDoubt(shard, roots);
-        if (!shard.IsStateUnconfirmed) comparison.DoubtedSinceMs = nowMs;
-        else if (nowMs - comparison.DoubtedSinceMs >= ReplayAfterMs) StopForReplay(shard);
+        if (!shard.IsStateUnconfirmed)
+            comparison.DoubtedSinceMs = nowMs;
+        else if (nowMs - comparison.DoubtedSinceMs >= ReplayAfterMs)
+            StopForReplay(shard);
     }
 
     /// <summary>
@@ -170,8 +202,11 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// </summary>
     private void StopForReplay(ShardReplica shard)
     {
-        if (!files.TryMarkForReplay(shard.Shard)) return;
-        string message = $"shard {shard.Shard}: the state is in doubt and no voter can break the tie; stopping the node. The next start replays the log"
+        if (!files.TryMarkForReplay(shard.Shard))
+            return;
+        string message =
+            $"shard {shard.Shard}: the state is in doubt and no voter can break the tie; stopping the node. "
+            + $"The next start replays the log"
             + $" from {files[shard.Shard].Agreed}, where a majority last agreed";
         node.Log.Error(message);
         throw new StateDivergedException(message);
@@ -179,7 +214,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private void SetInDoubt(ShardReplica shard, bool inDoubt, LogIndex at, long nowMs)
     {
-        if (inDoubt == shard.IsStateUnconfirmed) return;
+        if (inDoubt == shard.IsStateUnconfirmed)
+            return;
         shard.SetInDoubt(inDoubt, nowMs * 1000);
         if (!inDoubt)
         {
@@ -188,8 +224,10 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         }
 
         node.Log.Error(
-            $"shard {shard.Shard}: the state at index {at} differs from another voter's, and no majority is known to agree on any state;"
-            + " this node serves no requests until a majority agrees");
+            $"shard {shard.Shard}: the state at index {at} differs from another voter's, "
+                + $"and no majority is known to agree on any state;"
+                + " this node serves no requests until a majority agrees"
+        );
     }
 
     private void BeginRound(ShardReplica shard, MembershipRecord membership)
@@ -211,7 +249,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// </summary>
     private void AnnounceRoots(ShardId shard, CheckpointRoots roots, MembershipRecord membership)
     {
-        if (roots.Own.Count == 0) return;
+        if (roots.Own.Count == 0)
+            return;
         ulong[] reported = [.. roots.Own.SelectMany(own => new[] { (ulong)own.Index.Value, own.Root })];
         SendTo(membership.Voters.Concat(membership.Learners), shard, NodeMessageKind.CheckpointRoots, reported);
     }
@@ -220,7 +259,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     {
         foreach (MemberInfo member in members)
         {
-            if (member.Id != node.Self) NodeMessageCodec.Send(node, member.Id, shard, kind, numbers);
+            if (member.Id != node.Self)
+                NodeMessageCodec.Send(node, member.Id, shard, kind, numbers);
         }
     }
 

@@ -33,11 +33,16 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     {
         if (!_running.TryGetValue(shard.Shard, out ShardTransfer? transfer))
         {
-            if (_ended.TryGetValue(shard.Shard, out (ShardTransfer, long At) last) && nowMicroseconds - last.At < RetryMicroseconds) return;
+            if (
+                _ended.TryGetValue(shard.Shard, out (ShardTransfer, long At) last)
+                && nowMicroseconds - last.At < RetryMicroseconds
+            )
+                return;
             _ended.Remove(shard.Shard);
             node.Log.Info($"shard {shard.Shard}: a checkpoint at or above {needed.Index} is needed");
             transfer = new ShardTransfer(node, checkpoints, files, client, shard.Apply, _stopping.Token);
-            lock (_gate) _running.Add(shard.Shard, transfer);
+            lock (_gate)
+                _running.Add(shard.Shard, transfer);
         }
 
         transfer.Want(needed.Index, InOrder(connected, needed.From), nowMicroseconds);
@@ -49,15 +54,19 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
         foreach (ShardTransfer transfer in _running.Values.ToList())
         {
             transfer.Sweep(nowMicroseconds);
-            if (!transfer.IsFinished) continue;
-            lock (_gate) _running.Remove(transfer.Shard);
+            if (!transfer.IsFinished)
+                continue;
+            lock (_gate)
+                _running.Remove(transfer.Shard);
             _ended[transfer.Shard] = (transfer, nowMicroseconds);
-            if (transfer.Failure is { } failure) throw new InvalidOperationException("receiving a checkpoint failed", failure);
+            if (transfer.Failure is { } failure)
+                throw new InvalidOperationException("receiving a checkpoint failed", failure);
         }
 
         foreach ((ShardId shard, (ShardTransfer last, long at)) in _ended)
         {
-            if (nowMicroseconds - at < StatusRetentionMicroseconds) continue;
+            if (nowMicroseconds - at < StatusRetentionMicroseconds)
+                continue;
             last.ClearStatus();
             _ended.Remove(shard);
         }
@@ -72,7 +81,8 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     public Task StopAsync()
     {
         _stopping.Cancel();
-        lock (_gate) return Task.WhenAll([.. _running.Values.Select(transfer => transfer.Fetching), .. CorruptPages.RunningTasks()]);
+        lock (_gate)
+            return Task.WhenAll([.. _running.Values.Select(transfer => transfer.Fetching), .. CorruptPages.RunningTasks()]);
     }
 
     /// <summary>Orders the peers with the leader last, because it is the busiest.</summary>
@@ -80,7 +90,8 @@ internal sealed class StateTransfer(NodeShared node, CheckpointLoop checkpoints,
     {
         bool includesLeader = connected.Remove(leader);
         connected.Sort();
-        if (includesLeader) connected.Add(leader);
+        if (includesLeader)
+            connected.Add(leader);
         return [.. connected];
     }
 }

@@ -30,13 +30,16 @@ internal static class BootstrapFile
     /// <summary>Returns null if the file is missing or corrupt, in which case all members are queried again.</summary>
     public static MembershipRecord? Read(CheckpointFiles files, ShardId shard)
     {
-        if (!files.Disk.FileExists(PathOf(files, shard))) return null;
+        if (!files.Disk.FileExists(PathOf(files, shard)))
+            return null;
         using IDiskFile file = files.Disk.Open(PathOf(files, shard), create: false);
         byte[] content = new byte[Math.Min(file.Length, 64 * 1024)];
         int read = file.ReadAt(0, content);
-        if (read <= CrcBytes) return null;
+        if (read <= CrcBytes)
+            return null;
         ReadOnlySpan<byte> encoded = content.AsSpan(CrcBytes, read - CrcBytes);
-        if (BitConverter.ToUInt32(content) != Crc32C.Compute(encoded)) return null;
+        if (BitConverter.ToUInt32(content) != Crc32C.Compute(encoded))
+            return null;
         return MembershipRecord.TryDecode(encoded, out MembershipRecord? membership) ? membership : null;
     }
 

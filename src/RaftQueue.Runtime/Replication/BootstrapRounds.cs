@@ -15,7 +15,9 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     private const long QueryIntervalMicroseconds = 100_000;
     private const long LogMissingAfterMicroseconds = 10_000_000;
 
-    private readonly ulong _membersDigest = BootstrapResponse.DigestOf(node.Options.Members.Select(member => new PeerAddress(member.Id, member.Peer)));
+    private readonly ulong _membersDigest = BootstrapResponse.DigestOf(
+        node.Options.Members.Select(member => new PeerAddress(member.Id, member.Peer))
+    );
     private readonly Dictionary<NodeId, BootstrapResponse> _responses = [];
     private readonly bool[] _blank = [.. shards.Select(shard => shard.IsBlank)];
     private readonly ulong[] _states = [.. shards.Select(shard => shard.RestoredRoot)];
@@ -52,15 +54,20 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         foreach (ShardReplica shard in loop.Shards)
         {
             UpdateBlank(shard);
-            if (shard.Raft.Membership is not null || !IsBlank(shard.Shard) || node.Options.Join) continue;
+            if (shard.Raft.Membership is not null || !IsBlank(shard.Shard) || node.Options.Join)
+                continue;
             waiting = true;
-            if (AllAreBlank(shard.Shard)) Begin(loop, shard, nowMicroseconds);
+            if (AllAreBlank(shard.Shard))
+                Begin(loop, shard, nowMicroseconds);
         }
 
-        if (!waiting || nowMicroseconds - _queriedAt < QueryIntervalMicroseconds) return;
+        if (!waiting || nowMicroseconds - _queriedAt < QueryIntervalMicroseconds)
+            return;
         _queriedAt = nowMicroseconds;
-        if (_waitsSince == 0) _waitsSince = nowMicroseconds;
-        if (nowMicroseconds - _waitsSince > LogMissingAfterMicroseconds) LogMissingMembers();
+        if (_waitsSince == 0)
+            _waitsSince = nowMicroseconds;
+        if (nowMicroseconds - _waitsSince > LogMissingAfterMicroseconds)
+            LogMissingMembers();
         foreach (NodeId peer in loop.Peers.ConnectedPeers())
         {
             node.Network.Send(peer, FrameKind.BootstrapRequest, default, urgent: true, default);
@@ -73,37 +80,54 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     /// </summary>
     public void DetectRunningCluster(ShardReplica shard, Message message)
     {
-        if (message.Kind is not (MessageKind.Append or MessageKind.Heartbeat) || shard.Raft.IsBootstrapped || message.Commit >= shard.Raft.CommitIndex) return;
-        foreach (ShardOpening each in shards) files.TryMark(each.Shard, StateMark.Repair);
-        string error = $"this node was restored from a backup but found a running cluster led by node {message.From}; it will fetch that cluster's state instead";
+        if (
+            message.Kind is not (MessageKind.Append or MessageKind.Heartbeat)
+            || shard.Raft.IsBootstrapped
+            || message.Commit >= shard.Raft.CommitIndex
+        )
+            return;
+        foreach (ShardOpening each in shards)
+            files.TryMark(each.Shard, StateMark.Repair);
+        string error =
+            $"this node was restored from a backup but found a running cluster led by node {message.From}; "
+            + $"it will fetch that cluster's state instead";
         node.Log.Error(error);
         throw new StateDivergedException(error);
     }
 
     private void LogMissingMembers()
     {
-        string missing = string.Join(", ", node.Options.Members.Where(member => member.Id != node.Self && !_responses.ContainsKey(member.Id)).Select(member => member.Id));
+        string missing = string.Join(
+            ", ",
+            node.Options.Members.Where(member => member.Id != node.Self && !_responses.ContainsKey(member.Id))
+                .Select(member => member.Id)
+        );
         if (missing.Length > 0 && _warned.Add($"missing {missing}"))
             node.Log.Info($"the cluster starts when all nodes listed in Members have responded; still waiting for: {missing}");
     }
 
     private bool IsBlank(ShardId shard)
     {
-        lock (_blank) return _blank[shard.Value];
+        lock (_blank)
+            return _blank[shard.Value];
     }
 
     private void UpdateBlank(ShardReplica shard)
     {
-        if (!shard.Raft.IsBootstrapped) return;
-        lock (_blank) _blank[shard.Shard.Value] = false;
+        if (!shard.Raft.IsBootstrapped)
+            return;
+        lock (_blank)
+            _blank[shard.Shard.Value] = false;
     }
 
     private bool AllAreBlank(ShardId shard)
     {
         foreach (MemberOptions member in node.Options.Members)
         {
-            if (member.Id == node.Self) continue;
-            if (!_responses.TryGetValue(member.Id, out BootstrapResponse? response)) return false;
+            if (member.Id == node.Self)
+                continue;
+            if (!_responses.TryGetValue(member.Id, out BootstrapResponse? response))
+                return false;
             if (response.MembersDigest != _membersDigest)
             {
                 if (_warned.Add($"members of {member.Id}"))
@@ -114,15 +138,18 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 return false;
             }
 
-            if (response.ClusterId != node.Options.ClusterId || response.Shards != node.Options.Shards) return false;
-            if (!response.BlankShards[shard.Value]) return false;
+            if (response.ClusterId != node.Options.ClusterId || response.Shards != node.Options.Shards)
+                return false;
+            if (!response.BlankShards[shard.Value])
+                return false;
             if ((response.States.Count == 0 ? 0 : response.States[shard.Value]) != _states[shard.Value])
             {
                 if (_warned.Add($"state of {member.Id}"))
                 {
                     node.Log.Error(
                         $"this node and node {member.Id} were not restored from the same backup; the cluster cannot start."
-                        + " Run 'raftqueue restore' with the same file for every node");
+                            + " Run 'raftqueue restore' with the same file for every node"
+                    );
                 }
 
                 return false;
@@ -134,8 +161,14 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
 
     private void Begin(ReplicaLoop loop, ShardReplica shard, long nowMicroseconds)
     {
-        var membership = new MembershipRecord(node.Options.Members.Select(member => new MemberInfo(
-            member.Id, member.Id == node.Self ? node.Incarnation : _responses[member.Id].Incarnation, member.Peer, member.Http)));
+        var membership = new MembershipRecord(
+            node.Options.Members.Select(member => new MemberInfo(
+                member.Id,
+                member.Id == node.Self ? node.Incarnation : _responses[member.Id].Incarnation,
+                member.Peer,
+                member.Http
+            ))
+        );
         try
         {
             // The membership must be durable before any vote. Otherwise a crash before the first entry could leave nodes with
@@ -145,7 +178,8 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         catch (DiskException exception) when (exception.IsDiskFull)
         {
             // No other node knows of the membership yet, so it is safe to retry on each sweep until there is space.
-            if (_warned.Add("disk full")) node.Log.Error($"shard {shard.Shard}: the cluster cannot start because the disk is full", exception);
+            if (_warned.Add("disk full"))
+                node.Log.Error($"shard {shard.Shard}: the cluster cannot start because the disk is full", exception);
             return;
         }
 

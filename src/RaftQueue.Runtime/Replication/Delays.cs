@@ -16,8 +16,10 @@ internal sealed class Delays(NodeShared node)
         var done = new TaskCompletionSource(node.CompletionOptions);
         lock (_gate)
         {
-            if (_isAbandoned) done.SetCanceled(CancellationToken.None);
-            else _waiting.Enqueue(done, node.Clock.MonotonicMicroseconds + (durationMs * 1000));
+            if (_isAbandoned)
+                done.SetCanceled(CancellationToken.None);
+            else
+                _waiting.Enqueue(done, node.Clock.MonotonicMicroseconds + (durationMs * 1000));
         }
 
         return done.Task.WaitAsync(cancellationToken);
@@ -25,17 +27,21 @@ internal sealed class Delays(NodeShared node)
 
     public void Sweep(long nowMicroseconds)
     {
-        while (TakeDue(nowMicroseconds) is { } done) done.SetResult();
+        while (TakeDue(nowMicroseconds) is { } done)
+            done.SetResult();
     }
 
     public void Abandon()
     {
-        lock (_gate) _isAbandoned = true;
-        while (TakeDue(long.MaxValue) is { } done) done.SetCanceled(CancellationToken.None);
+        lock (_gate)
+            _isAbandoned = true;
+        while (TakeDue(long.MaxValue) is { } done)
+            done.SetCanceled(CancellationToken.None);
     }
 
     private TaskCompletionSource? TakeDue(long nowMicroseconds)
     {
-        lock (_gate) return _waiting.TryPeek(out _, out long at) && at <= nowMicroseconds ? _waiting.Dequeue() : null;
+        lock (_gate)
+            return _waiting.TryPeek(out _, out long at) && at <= nowMicroseconds ? _waiting.Dequeue() : null;
     }
 }

@@ -11,14 +11,16 @@ internal sealed class Inbox<T>
     {
         get
         {
-            lock (_gate) return _incoming.Count == 0;
+            lock (_gate)
+                return _incoming.Count == 0;
         }
     }
 
     /// <summary>Adds an item from any thread. The caller must wake the loop afterward.</summary>
     public void Add(T item)
     {
-        lock (_gate) _incoming.Add(item);
+        lock (_gate)
+            _incoming.Add(item);
     }
 
     /// <summary>
@@ -27,7 +29,8 @@ internal sealed class Inbox<T>
     public List<T> TakeAll()
     {
         _taken.Clear();
-        lock (_gate) (_incoming, _taken) = (_taken, _incoming);
+        lock (_gate)
+            (_incoming, _taken) = (_taken, _incoming);
         return _taken;
     }
 }

@@ -61,7 +61,9 @@ internal sealed class LeaderClock(IClock clock)
         _ownOffset = own;
     }
 
-    /// <summary>Corrects the clock after a majority has responded to a round that started after <see cref="DetectSleep"/>.</summary>
+    /// <summary>
+    /// Corrects the clock after a majority has responded to a round that started after <see cref="DetectSleep"/>.
+    /// </summary>
     public void OnMajoritySampled(IReadOnlyList<MemberInfo> voters)
     {
         MayHaveSlept = false;
@@ -81,7 +83,8 @@ internal sealed class LeaderClock(IClock clock)
         Collect(now, voters);
         // A leader that is being removed is no longer a voter, so its clock counts as an additional one.
         int majority = (Math.Max(voters.Count, _offsets.Count) / 2) + 1;
-        if (_offsets.Count < majority) return;
+        if (_offsets.Count < majority)
+            return;
         long agreed = _offsets[^majority];
         long offset = _offsetMicroseconds;
         bool steps = agreed - offset > StepMicroseconds;
@@ -92,8 +95,7 @@ internal sealed class LeaderClock(IClock clock)
     public long NowMs => (clock.MonotonicMicroseconds + Offset) / 1000;
 
     /// <summary>Returns the monotonic time at which <see cref="NowMs"/> will reach <paramref name="unixMs"/>.</summary>
-    public long MonotonicMicrosecondsAt(long unixMs) =>
-        unixMs >= long.MaxValue / 1000 ? long.MaxValue : (unixMs * 1000) - Offset;
+    public long MonotonicMicrosecondsAt(long unixMs) => unixMs >= long.MaxValue / 1000 ? long.MaxValue : (unixMs * 1000) - Offset;
 
     private long Offset => Volatile.Read(ref _offsetMicroseconds);
 

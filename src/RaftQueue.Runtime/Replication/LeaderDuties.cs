@@ -62,7 +62,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
             replica.Clock.Correct(replica.Raft.Membership!.Voters);
         }
 
-        if (!replica.Raft.LeaderReady || replica.LacksState) return;
+        if (!replica.Raft.LeaderReady || replica.LacksState)
+            return;
         ShardLink link = replica.Link;
         if (_tickIndex <= link.AppliedIndex && TickIsDue(link, nowMicroseconds))
         {
@@ -90,7 +91,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     public long NextDeadline(long nowMicroseconds)
     {
-        if (!replica.Raft.LeaderReady || _tickIndex > replica.Link.AppliedIndex) return long.MaxValue;
+        if (!replica.Raft.LeaderReady || _tickIndex > replica.Link.AppliedIndex)
+            return long.MaxValue;
         long due = replica.Clock.MonotonicMicrosecondsAt(replica.Link.NextDueMs);
         return Math.Max(due, replica.Link.Applied.HasDueWork ? nowMicroseconds : _tickedAt + TickSpacingMicroseconds);
     }
@@ -99,18 +101,23 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     public void Sweep(long nowMicroseconds)
     {
         long nowMs = nowMicroseconds / 1000;
-        if (replica.LacksState) TransferToNodeWithState(nowMs);
+        if (replica.LacksState)
+            TransferToNodeWithState(nowMs);
         long logSince = node.Wal.OldestUnsyncedMicroseconds;
         long applySince = applyWatch.StuckSinceMicroseconds;
         long logMs = logSince == 0 ? 0 : (nowMicroseconds - logSince) / 1000;
         long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
         if (replica.Raft.ShouldStepDown(logMs, applyMs, nowMs))
         {
-            if (logMs >= applyMs) StepDown("its log disk is stalled", nowMs);
-            else StepDown("its apply loop is stuck", nowMs);
+            if (logMs >= applyMs)
+                StepDown("its log disk is stalled", nowMs);
+            else
+                StepDown("its apply loop is stuck", nowMs);
         }
-        else if (node.IsDiskFull) YieldForFullDisk(nowMicroseconds, nowMs);
-        else if (nowMicroseconds >= _handOverAt) ConsiderHandOver(nowMicroseconds, nowMs);
+        else if (node.IsDiskFull)
+            YieldForFullDisk(nowMicroseconds, nowMs);
+        else if (nowMicroseconds >= _handOverAt)
+            ConsiderHandOver(nowMicroseconds, nowMs);
     }
 
     /// <summary>Transfers leadership to a voter that has the state, after replicating the log to it.</summary>
@@ -118,7 +125,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     {
         foreach (MemberInfo voter in replica.Raft.Membership!.Voters)
         {
-            if (replica.CouldLead(voter.Id, nowMs) && replica.Raft.TransferLeadership(voter.Id, nowMs)) return;
+            if (replica.CouldLead(voter.Id, nowMs) && replica.Raft.TransferLeadership(voter.Id, nowMs))
+                return;
         }
     }
 
@@ -134,9 +142,11 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     /// </summary>
     private void YieldForFullDisk(long nowMicroseconds, long nowMs)
     {
-        if (nowMicroseconds < _yieldAt) return;
+        if (nowMicroseconds < _yieldAt)
+            return;
         _yieldAt = nowMicroseconds + BalanceMicroseconds;
-        if (!node.StateOutOfSpace && !replica.Raft.Membership!.Voters.Any(voter => replica.CouldLead(voter.Id, nowMs))) return;
+        if (!node.StateOutOfSpace && !replica.Raft.Membership!.Voters.Any(voter => replica.CouldLead(voter.Id, nowMs)))
+            return;
         replica.Raft.TransferLeadership(NodeId.None, nowMs);
     }
 
@@ -146,17 +156,22 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     private bool CheckpointIsDue(long nowMicroseconds)
     {
-        if (nowMicroseconds - _checkpointAt < CheckpointSpacingMicroseconds) return false;
+        if (nowMicroseconds - _checkpointAt < CheckpointSpacingMicroseconds)
+            return false;
         // Nodes that disagree serve no requests until a majority or a third node reports its state. A node that skipped the last
         // position can report at the next one.
-        if (replica.IsStateUnconfirmed || replica.OthersDiffer) return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
-        if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= MaxAgreementWait) return true;
+        if (replica.IsStateUnconfirmed || replica.OthersDiffer)
+            return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
+        if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= MaxAgreementWait)
+            return true;
         int pinned = node.Wal.SegmentsPinnedBy(replica.Shard);
-        if (pinned <= UrgentPinnedSegments && AwaitsAgreement(nowMicroseconds)) return false;
+        if (pinned <= UrgentPinnedSegments && AwaitsAgreement(nowMicroseconds))
+            return false;
         // Checkpoint more often on a full disk. Changed pages can only use the space freed from the second-newest checkpoint, and
         // the log only that of its released segments.
         bool isAnyFull = node.IsDiskFull || replica.Raft.IsAnyFull;
-        if (pinned > (isAnyFull ? 1 : MaxPinnedSegments)) return true;
+        if (pinned > (isAnyFull ? 1 : MaxPinnedSegments))
+            return true;
         return replica.LogBytesSinceCheckpoint > node.Options.CheckpointLogMiB * 1024L * 1024
             || IsReplayExpensive(nowMicroseconds, isAnyFull)
             || (replica.Raft.IsCheckpointWanted && nowMicroseconds - _checkpointAt >= QuietMicroseconds);
@@ -172,12 +187,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     {
         LogIndex proposed = replica.Link.CheckpointIndex;
         long waited = nowMicroseconds - _checkpointAt;
-        if (replica.AgreedCheckpoint < proposed) return waited < MaxAgreementWait;
+        if (replica.AgreedCheckpoint < proposed)
+            return waited < MaxAgreementWait;
         return replica.CheckpointOfAll < proposed && waited < AgreementWaitFactor * replica.Link.Checkpoint.Microseconds;
     }
 
     /// <summary>The maximum time that the next position waits for a majority to have the previous one, in microseconds.</summary>
-    private long MaxAgreementWait => Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
+    private long MaxAgreementWait =>
+        Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
 
     /// <summary>
     /// Returns whether a restart would take long to replay the log even though it is short, as with timers that fall due together
@@ -188,10 +205,13 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private bool IsReplayExpensive(long nowMicroseconds, bool isAnyFull)
     {
         long work = replica.Link.AppliedMicroseconds;
-        if (isAnyFull && work > MaxWorkOnFullMicroseconds) return true;
+        if (isAnyFull && work > MaxWorkOnFullMicroseconds)
+            return true;
         bool hasPaused = nowMicroseconds - _checkpointAt >= PauseFactor * replica.Link.Checkpoint.Microseconds;
-        if (work > (hasPaused ? MaxWorkMicroseconds : 2 * MaxWorkMicroseconds)) return true;
-        if (nowMicroseconds - _workSeenAt < QuietMicroseconds) return false;
+        if (work > (hasPaused ? MaxWorkMicroseconds : 2 * MaxWorkMicroseconds))
+            return true;
+        if (nowMicroseconds - _workSeenAt < QuietMicroseconds)
+            return false;
         long recent = work - _workSeen;
         _workSeen = work;
         _workSeenAt = nowMicroseconds;
@@ -201,9 +221,11 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private void ConsiderHandOver(long nowMicroseconds, long nowMs)
     {
         _handOverAt = nowMicroseconds + BalanceMicroseconds;
-        if (node.Options.Shards == 1 || replica.Raft.Membership is not { IsJoint: false } membership) return;
+        if (node.Options.Shards == 1 || replica.Raft.Membership is not { IsJoint: false } membership)
+            return;
         NodeId preferred = membership.Voters[replica.Shard.Value % membership.Voters.Count].Id;
-        if (preferred == node.Self) return;
+        if (preferred == node.Self)
+            return;
         // Back off after each transfer that did not last, so that an unhealthy node is not made leader over and over.
         if (replica.CouldLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
         {

@@ -32,9 +32,11 @@ internal sealed class OutboxDuty(ShardReplica replica)
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
-        if (!applied.HasMessages || _inFlight > 0 || _index > applied.Index || nowMicroseconds < _notBefore) return;
+        if (!applied.HasMessages || _inFlight > 0 || _index > applied.Index || nowMicroseconds < _notBefore)
+            return;
         // During a pause the shard would reject the confirmations, and the same messages would be sent repeatedly.
-        if (replica.NextStampMs() < applied.DeliveryPausedUntilMs) return;
+        if (replica.NextStampMs() < applied.DeliveryPausedUntilMs)
+            return;
         _inFlight = 1;
         replica.Apply.Post(() =>
         {
@@ -52,7 +54,8 @@ internal sealed class OutboxDuty(ShardReplica replica)
         {
             messages.Add(message);
             bytes += message.Body.Length;
-            if (messages.Count == MaxBatchMessages || bytes > MaxBatchBytes) break;
+            if (messages.Count == MaxBatchMessages || bytes > MaxBatchBytes)
+                break;
         }
 
         return messages;
@@ -61,12 +64,16 @@ internal sealed class OutboxDuty(ShardReplica replica)
     private void Begin(List<ShardMessage> messages)
     {
         _inFlight = messages.Count;
-        foreach (ShardMessage message in messages) _ = DeliverAsync(message);
+        foreach (ShardMessage message in messages)
+            _ = DeliverAsync(message);
     }
 
     private async Task DeliverAsync(ShardMessage message)
     {
-        CommandOutcome outcome = await replica.Loop.Shard(message.To).Router.Submit(message.Type, message.Body, out _).ConfigureAwait(false);
+        CommandOutcome outcome = await replica
+            .Loop.Shard(message.To)
+            .Router.Submit(message.Type, message.Body, out _)
+            .ConfigureAwait(false);
         replica.Loop.Post(at => OnDelivered(message, outcome, at));
     }
 
@@ -79,9 +86,12 @@ internal sealed class OutboxDuty(ShardReplica replica)
             return;
         }
 
-        if (replica.Raft.Role != Role.Leader) return;
+        if (replica.Raft.Role != Role.Leader)
+            return;
         var delivered = new DeliveredCommand { Slot = message.From.Slot, Sequence = message.From.Sequence };
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Body.TryReadRaw(out delivered.Result);
+        bool isRead =
+            CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+            && result.Body.TryReadRaw(out delivered.Result);
         Invariant.That(isRead, "the result of a command can be read");
         using var body = new PooledBuffer();
         delivered.Write(new MessagePackWriter(body));

@@ -65,8 +65,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// Whether any shard's local membership lists this node's incarnation. False on a first start, and for a wiped node that has
     /// not been swapped in yet, regardless of the entries it has received. Thread-safe.
     /// </summary>
-    public bool IsListedAsMember => Array.Exists(
-        _shards, shard => shard.Link.View.Membership?.Contains(node.Self, node.Incarnation) == true);
+    public bool IsListedAsMember =>
+        Array.Exists(_shards, shard => shard.Link.View.Membership?.Contains(node.Self, node.Incarnation) == true);
 
     /// <summary>
     /// Runs <paramref name="input"/> on this loop in arrival order, passing the monotonic time in microseconds. May be called
@@ -86,8 +86,10 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     {
         _inbox.Add(input);
         long batchDeadline = shard.Proposals.BatchDeadlineMicroseconds;
-        if (batchDeadline == 0) Handle?.Wake();
-        else Handle?.WakeBy(batchDeadline);
+        if (batchDeadline == 0)
+            Handle?.Wake();
+        else
+            Handle?.WakeBy(batchDeadline);
     }
 
     /// <summary>
@@ -101,27 +103,33 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// </summary>
     public void EndOfBatch()
     {
-        if (!_inbox.IsEmpty) Handle?.RunInline();
+        if (!_inbox.IsEmpty)
+            Handle?.RunInline();
     }
 
     /// <summary>Called on the log loop.</summary>
-    public void Persisted(ShardId shard, LogIndex index, Term term) => PostInBatch(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
+    public void Persisted(ShardId shard, LogIndex index, Term term) =>
+        PostInBatch(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
 
     /// <summary>Called on the log loop.</summary>
-    public void HardStatePersisted(ShardId shard, HardState state) => Post(now => Shard(shard).Raft.HardStatePersisted(state, now / 1000));
+    public void HardStatePersisted(ShardId shard, HardState state) =>
+        Post(now => Shard(shard).Raft.HardStatePersisted(state, now / 1000));
 
     /// <summary>Called on the log loop.</summary>
     public void DiskFullChanged(bool full)
     {
-        if (full) node.Log.Error("the log disk is full; new work is rejected, and the reserved space is used to finish existing jobs");
-        else node.Log.Info("the log disk has free space again");
+        if (full)
+            node.Log.Error("the log disk is full; new work is rejected, and the reserved space is used to finish existing jobs");
+        else
+            node.Log.Info("the log disk has free space again");
     }
 
     /// <summary>Begins a graceful stop that the operator requested.</summary>
     public void BeginStop(NodeStop stop, long nowMicroseconds)
     {
         Stopping = stop;
-        foreach (ShardReplica shard in _shards) shard.BeginStop(nowMicroseconds);
+        foreach (ShardReplica shard in _shards)
+            shard.BeginStop(nowMicroseconds);
     }
 
     public void MembershipChanged() => _membershipChanged = true;
@@ -133,10 +141,12 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// </summary>
     public void NoticeIncarnation(NodeId peer, Handshake theirs, long nowMicroseconds)
     {
-        if (!theirs.Blank && !Array.Exists(_shards, shard => shard.Raft.Membership?.Contains(peer, theirs.Incarnation) == true)) return;
+        if (!theirs.Blank && !Array.Exists(_shards, shard => shard.Raft.Membership?.Contains(peer, theirs.Incarnation) == true))
+            return;
         foreach (ShardReplica shard in _shards)
         {
-            if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation)) continue;
+            if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation))
+                continue;
             shard.Raft.PeerIncarnation(peer, theirs.Incarnation, InfoOf(theirs, membership.Find(peer)), nowMicroseconds / 1000);
         }
     }
@@ -144,7 +154,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public long RunOnce()
     {
         long now = node.Clock.MonotonicMicroseconds;
-        foreach (Action<long> input in _inbox.TakeAll()) input(now);
+        foreach (Action<long> input in _inbox.TakeAll())
+            input(now);
         bool sweep = now - _sweptAt >= SweepMicroseconds;
         if (sweep)
         {
@@ -154,7 +165,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
         foreach (ShardReplica shard in _shards)
         {
-            if (sweep) shard.Sweep(now);
+            if (sweep)
+                shard.Sweep(now);
             shard.Advance(now);
         }
 
@@ -175,12 +187,14 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Removal.Sweep(this);
             Publish();
             Delays.Sweep(now);
-            if (now - _announcedAt >= AnnounceIntervalMicroseconds) AnnounceMembership(now);
+            if (now - _announcedAt >= AnnounceIntervalMicroseconds)
+                AnnounceMembership(now);
             Stopping?.Sweep(this, now);
         }
 
         bool batchEnded = false;
-        foreach (ShardReplica shard in _shards) batchEnded |= shard.Proposals.PublishBatchDeadline(now);
+        foreach (ShardReplica shard in _shards)
+            batchEnded |= shard.Proposals.PublishBatchDeadline(now);
 
         // A command posted during this iteration may have relied on the batch deadline to wake the loop.
         return batchEnded && !_inbox.IsEmpty ? now : NextDeadline(now);
@@ -188,7 +202,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     private void Publish()
     {
-        foreach (ShardReplica shard in _shards) shard.Link.View = shard.Describe();
+        foreach (ShardReplica shard in _shards)
+            shard.Link.View = shard.Describe();
     }
 
     /// <summary>
@@ -197,19 +212,24 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     /// </summary>
     public void OnMembershipClaim(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
-        if (!shard.Raft.LeaderReady || Peers.HandshakeOf(peer) is not { } theirs) return;
-        if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation)) return;
+        if (!shard.Raft.LeaderReady || Peers.HandshakeOf(peer) is not { } theirs)
+            return;
+        if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation))
+            return;
         // An entry before the start of the local log may have been committed long ago, in which case the peer is a replaced
         // incarnation that has reappeared.
-        bool mayBeCommitted = index > LogIndex.Zero && index <= shard.Raft.LastIndex
+        bool mayBeCommitted =
+            index > LogIndex.Zero
+            && index <= shard.Raft.LastIndex
             && (node.Wal.Log(shard.Shard).TermAt(index) is not { } known || known == term);
-        if (mayBeCommitted) return;
+        if (mayBeCommitted)
+            return;
         shard.Raft.PeerIncarnation(peer, theirs.Incarnation, InfoOf(theirs, membership.Find(peer)), nowMicroseconds / 1000);
     }
 
     /// <summary>
-    /// Sends the leaders the information that <see cref="OnMembershipClaim"/> needs. This is repeated because frames can be lost and
-    /// leaders change.
+    /// Sends the leaders the information that <see cref="OnMembershipClaim"/> needs. This is repeated because frames can be lost
+    /// and leaders change.
     /// </summary>
     private void AnnounceMembership(long now)
     {
@@ -217,12 +237,21 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         foreach (ShardReplica shard in _shards)
         {
             Removal.NotifyNonMembers(shard, Peers);
-            if (shard.Raft.Leader.IsNone || shard.Raft.Leader == node.Self || shard.Raft.Membership is not { } membership) continue;
+            if (shard.Raft.Leader.IsNone || shard.Raft.Leader == node.Self || shard.Raft.Membership is not { } membership)
+                continue;
             bool isListed = membership.Contains(node.Self, node.Incarnation);
             LogIndex index = isListed ? shard.Raft.MembershipIndex : LogIndex.Zero;
-            if (isListed && shard.Raft.CommitIndex >= index) continue;
+            if (isListed && shard.Raft.CommitIndex >= index)
+                continue;
             Term term = isListed ? node.Wal.Log(shard.Shard).TermAt(index) ?? Term.Zero : Term.Zero;
-            NodeMessageCodec.Send(node, shard.Raft.Leader, shard.Shard, NodeMessageKind.Named, (ulong)term.Value, (ulong)index.Value);
+            NodeMessageCodec.Send(
+                node,
+                shard.Raft.Leader,
+                shard.Shard,
+                NodeMessageKind.Named,
+                (ulong)term.Value,
+                (ulong)index.Value
+            );
         }
     }
 
@@ -239,14 +268,16 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         // This is repeated because the current leader may not have been the leader when the wiped node connected.
         foreach (NodeId peer in Peers.ConnectedPeers())
         {
-            if (Peers.HandshakeOf(peer) is { } handshake) NoticeIncarnation(peer, handshake, now);
+            if (Peers.HandshakeOf(peer) is { } handshake)
+                NoticeIncarnation(peer, handshake, now);
         }
     }
 
     private long NextDeadline(long now)
     {
         long next = _sweptAt + SweepMicroseconds;
-        foreach (ShardReplica shard in _shards) next = Math.Min(next, shard.NextDeadline(now));
+        foreach (ShardReplica shard in _shards)
+            next = Math.Min(next, shard.NextDeadline(now));
         return next;
     }
 }

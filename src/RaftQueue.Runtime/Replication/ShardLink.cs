@@ -62,12 +62,13 @@ internal sealed class ShardLink
     }
 
     /// <summary>Statistics on the cost of checkpoints.</summary>
-    public CheckpointStatus Checkpoint => _checkpoint with
-    {
-        LongestPauseMicroseconds = _applied.LongestCheckpointPauseMicroseconds,
-        FetchedBytes = Interlocked.Read(ref _fetchedBytes),
-        RepairedPages = Interlocked.Read(ref _repairedPages),
-    };
+    public CheckpointStatus Checkpoint =>
+        _checkpoint with
+        {
+            LongestPauseMicroseconds = _applied.LongestCheckpointPauseMicroseconds,
+            FetchedBytes = Interlocked.Read(ref _fetchedBytes),
+            RepairedPages = Interlocked.Read(ref _repairedPages),
+        };
 
     /// <summary>Records a written checkpoint. Called on the checkpoint loop.</summary>
     public void CheckpointWritten(LogIndex index, long microseconds, long bytes, long fileBytes) =>
@@ -103,7 +104,8 @@ internal sealed record AppliedView(
     LogIndex CheckpointIndex,
     long LongestCheckpointPauseMicroseconds,
     bool AwaitsScheduleTimes,
-    bool HasMessages)
+    bool HasMessages
+)
 {
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Most) IdempotencyKeys { get; init; }

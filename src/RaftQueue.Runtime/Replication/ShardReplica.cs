@@ -148,7 +148,8 @@ internal sealed class ShardReplica
     /// </summary>
     public void Advance(long nowMicroseconds)
     {
-        if (Raft.NextDeadlineMs <= nowMicroseconds / 1000) Raft.Tick(nowMicroseconds / 1000);
+        if (Raft.NextDeadlineMs <= nowMicroseconds / 1000)
+            Raft.Tick(nowMicroseconds / 1000);
         Invariant.That(Link.AppliedIndex <= Raft.CommitIndex, "only committed entries are applied");
         Clock.DetectSleep();
         bool roleChanged;
@@ -163,19 +164,21 @@ internal sealed class ShardReplica
 
             Reads.Flush(nowMicroseconds);
             roleChanged = Drain(nowMicroseconds);
-        }
-        while (roleChanged || !Raft.Effects.IsEmpty);
+        } while (roleChanged || !Raft.Effects.IsEmpty);
 
         Router.Forwarder.Flush(nowMicroseconds);
-        if (_isRecoveringState) UpdateRecoveryTarget();
+        if (_isRecoveringState)
+            UpdateRecoveryTarget();
     }
 
     /// <summary>Returns when this shard must run again if there is no input, in monotonic microseconds.</summary>
     public long NextDeadline(long nowMicroseconds)
     {
         long deadline = Raft.NextDeadlineMs >= long.MaxValue / 1000 ? long.MaxValue : Raft.NextDeadlineMs * 1000;
-        if (Raft.Role == Role.Leader && Raft.Term != _clockTerm) deadline = Math.Min(deadline, _clockDueAt);
-        if (Clock.MayHaveSlept) return deadline;
+        if (Raft.Role == Role.Leader && Raft.Term != _clockTerm)
+            deadline = Math.Min(deadline, _clockDueAt);
+        if (Clock.MayHaveSlept)
+            return deadline;
         return Math.Min(Math.Min(deadline, Proposals.NextDeadline(nowMicroseconds)), _duties.NextDeadline(nowMicroseconds));
     }
 
@@ -200,20 +203,27 @@ internal sealed class ShardReplica
 
         Reads.Expire(nowMicroseconds);
         long unsyncedSince = _node.Wal.OldestUnsyncedMicroseconds;
-        Raft.IsLogStalled = unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
+        Raft.IsLogStalled =
+            unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         long stuckSince = Loop.ApplyWatch.StuckSinceMicroseconds;
         Raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
         _applyHangs = stuckSince != 0 && nowMicroseconds - stuckSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         Raft.IsUnfit = _node.IsDiskFull || Raft.IsApplyStalled;
         Raft.WantsCheckpoint = _oversizedFile.WantsCheckpoint();
         SetVotersFull(!Raft.HasCapacity);
-        if (Raft.Role == Role.Leader) _duties.Sweep(nowMicroseconds);
+        if (Raft.Role == Role.Leader)
+            _duties.Sweep(nowMicroseconds);
     }
 
     private void SetVotersFull(bool full)
     {
-        if (full && !VotersAreFull) _node.Log.Error($"shard {Shard}: too many voters have full disks; new work is rejected, and their reserved space is used to finish existing jobs");
-        if (!full && VotersAreFull) _node.Log.Info($"shard {Shard}: enough voters have disk space again; accepting new work");
+        if (full && !VotersAreFull)
+            _node.Log.Error(
+                $"shard {Shard}: too many voters have full disks; new work is rejected, "
+                    + $"and their reserved space is used to finish existing jobs"
+            );
+        if (!full && VotersAreFull)
+            _node.Log.Info($"shard {Shard}: enough voters have disk space again; accepting new work");
         VotersAreFull = full;
     }
 
@@ -223,8 +233,10 @@ internal sealed class ShardReplica
     public void SetInDoubt(bool inDoubt, long nowMicroseconds)
     {
         IsStateUnconfirmed = inDoubt;
-        if (!inDoubt) return;
-        if (Raft.Role == Role.Leader) Raft.StepDown("its state differs from other voters'", nowMicroseconds / 1000);
+        if (!inDoubt)
+            return;
+        if (Raft.Role == Role.Leader)
+            Raft.StepDown("its state differs from other voters'", nowMicroseconds / 1000);
         Reads.LeaderChanged();
         Router.OnStateInDoubt(nowMicroseconds);
         Apply.Post(Apply.Abandon);
@@ -233,16 +245,27 @@ internal sealed class ShardReplica
     /// <summary>
     /// On the leader, returns whether a voter is responsive, is replicating the log and has not reported itself unfit to lead.
     /// </summary>
-    public bool CouldLead(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
-        each.Id == peer && each is { State: ProgressState.Replicate, IsUnfit: false } && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs);
+    public bool CouldLead(NodeId peer, long nowMs) =>
+        Raft.DescribePeers()
+            .Any(each =>
+                each.Id == peer
+                && each is { State: ProgressState.Replicate, IsUnfit: false }
+                && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs
+            );
 
     /// <summary>
     /// On the leader, returns whether a member is connected, responded recently and appears to persist its entries. A member that
     /// is still catching up does not count, because it cannot help to commit entries.
     /// </summary>
-    public bool IsUpToDate(NodeId peer, long nowMs) => Raft.DescribePeers().Any(each =>
-        each.Id == peer && Loop.IncarnationOf(peer) == each.Incarnation && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs / 2
-        && each is { State: ProgressState.Replicate, IsUnfit: false } && Raft.CommitIndex.Value - each.Match.Value < NearbyEntries);
+    public bool IsUpToDate(NodeId peer, long nowMs) =>
+        Raft.DescribePeers()
+            .Any(each =>
+                each.Id == peer
+                && Loop.IncarnationOf(peer) == each.Incarnation
+                && nowMs - each.LastHeardMs < _node.Options.ElectionTimeoutMs / 2
+                && each is { State: ProgressState.Replicate, IsUnfit: false }
+                && Raft.CommitIndex.Value - each.Match.Value < NearbyEntries
+            );
 
     /// <inheritdoc cref="LeaderDuties.StayLeader"/>
     public void StayLeader(long nowMicroseconds) => _duties.StayLeader(nowMicroseconds);
@@ -256,12 +279,14 @@ internal sealed class ShardReplica
         // checkpoint.
         Advance(nowMicroseconds);
         Raft.InstallCheckpoint(info.Index, info.Term, state.Membership!, nowMicroseconds / 1000);
-        if (info.Index <= Raft.CommitIndex) Raft.Compacted(info.Index, info.Term, state.Membership!);
+        if (info.Index <= Raft.CommitIndex)
+            Raft.Compacted(info.Index, info.Term, state.Membership!);
         // If the log continues after the checkpoint, this only releases the entries that the checkpoint covers.
         _node.Wal.RestartAt(Shard, info.Index, info.Term);
         _stateNeeded = null;
         Raft.LacksState = false;
-        if (Raft.LastIndex == Raft.CommitIndex) _writtenStampMs = Math.Max(_writtenStampMs, info.TimestampMs);
+        if (Raft.LastIndex == Raft.CommitIndex)
+            _writtenStampMs = Math.Max(_writtenStampMs, info.TimestampMs);
         LogBytesSinceCheckpoint = 0;
         Loop.Hashes.Installed(Shard);
         Router.EntriesSkipped();
@@ -276,7 +301,8 @@ internal sealed class ShardReplica
         Reads.RemovePeer(peer);
         Apply.Post(() => Apply.Leases.RemoveFrom(peer));
         // Open requests must be resent even if the same leader reconnects in the same term.
-        if (peer == _routedTo) _routedTo = NodeId.None;
+        if (peer == _routedTo)
+            _routedTo = NodeId.None;
     }
 
     /// <summary>
@@ -286,8 +312,17 @@ internal sealed class ShardReplica
     {
         _readinessIndex.Update((Raft.Leader, Raft.Term), Raft.KnownCommit, _node.Clock.MonotonicMicroseconds);
         return new ShardView(
-            Raft.Role, Raft.Term, Raft.Leader, Raft.CommitIndex, _readinessIndex.Index, Raft.LastIndex, Raft.Membership, Raft.DescribePeers(), IsStateUnconfirmed,
-            Raft.LacksLog);
+            Raft.Role,
+            Raft.Term,
+            Raft.Leader,
+            Raft.CommitIndex,
+            _readinessIndex.Index,
+            Raft.LastIndex,
+            Raft.Membership,
+            Raft.DescribePeers(),
+            IsStateUnconfirmed,
+            Raft.LacksLog
+        );
     }
 
     /// <summary>
@@ -295,7 +330,8 @@ internal sealed class ShardReplica
     /// </summary>
     public void BeginStop(long nowMicroseconds)
     {
-        if (Raft.Role == Role.Leader) Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
+        if (Raft.Role == Role.Leader)
+            Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
         Router.EndWaits(nowMicroseconds);
     }
 
@@ -308,12 +344,15 @@ internal sealed class ShardReplica
     private void ProposeRaftEntries(long nowMicroseconds)
     {
         // Start the clock before the first entry of the term. Timers stamped with an older time would fall due too early.
-        if (Raft.Role == Role.Leader && Raft.Term != _clockTerm && !TryStartClock(nowMicroseconds)) return;
+        if (Raft.Role == Role.Leader && Raft.Term != _clockTerm && !TryStartClock(nowMicroseconds))
+            return;
         if (Raft.WantsMembership is { } membership && !IsInRemovalGracePeriod(nowMicroseconds))
         {
             bool isRestored = !Raft.IsBootstrapped && Raft.LastIndex > LogIndex.Zero;
             Raft.Propose(
-                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isRestored), nowMicroseconds / 1000);
+                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isRestored),
+                nowMicroseconds / 1000
+            );
         }
 
         if (Raft.WantsTermStart)
@@ -332,8 +371,14 @@ internal sealed class ShardReplica
     private bool IsInRemovalGracePeriod(long nowMicroseconds)
     {
         MembershipRecord membership = Raft.Membership!;
-        if (!membership.Outgoing.Any(old => Removal.IsLeaving(membership, old.Id) && Loop.IncarnationOf(old.Id) == old.Incarnation)) return false;
-        if (_leavingIndex != Raft.MembershipIndex) (_leavingIndex, _leavesAt) = (Raft.MembershipIndex, nowMicroseconds + RemovalGraceMicroseconds);
+        if (
+            !membership.Outgoing.Any(old =>
+                Removal.IsLeaving(membership, old.Id) && Loop.IncarnationOf(old.Id) == old.Incarnation
+            )
+        )
+            return false;
+        if (_leavingIndex != Raft.MembershipIndex)
+            (_leavingIndex, _leavesAt) = (Raft.MembershipIndex, nowMicroseconds + RemovalGraceMicroseconds);
         return nowMicroseconds < _leavesAt;
     }
 
@@ -351,7 +396,8 @@ internal sealed class ShardReplica
         }
 
         IReadOnlyList<MemberInfo> voters = Raft.Membership!.Voters;
-        if (nowMicroseconds < _clockDueAt && AwaitsClockOf(voters)) return false;
+        if (nowMicroseconds < _clockDueAt && AwaitsClockOf(voters))
+            return false;
         _clockTerm = Raft.Term;
         Clock.Start(LastStampMs, voters);
         return true;
@@ -363,12 +409,15 @@ internal sealed class ShardReplica
     /// </summary>
     private bool IsClockTrusted(long nowMicroseconds)
     {
-        if (Clock.MayHaveSlept && Raft.LeaderReady) Reads.SampleClocks(nowMicroseconds);
+        if (Clock.MayHaveSlept && Raft.LeaderReady)
+            Reads.SampleClocks(nowMicroseconds);
         return !Clock.MayHaveSlept;
     }
 
-    private bool AwaitsClockOf(IReadOnlyList<MemberInfo> voters) => voters.Any(voter =>
-        voter.Id != _node.Self && !Clock.HasRecentSample(voter.Id) && Loop.IncarnationOf(voter.Id) == voter.Incarnation);
+    private bool AwaitsClockOf(IReadOnlyList<MemberInfo> voters) =>
+        voters.Any(voter =>
+            voter.Id != _node.Self && !Clock.HasRecentSample(voter.Id) && Loop.IncarnationOf(voter.Id) == voter.Incarnation
+        );
 
     /// <summary>
     /// Lowers the index that a state must reach after it started empty. A log that had uncommitted entries may never regain its
@@ -376,7 +425,8 @@ internal sealed class ShardReplica
     /// </summary>
     private void UpdateRecoveryTarget()
     {
-        if (Raft.LacksLog || Raft.Leader.IsNone || Raft.LastIndex == LogIndex.Zero || Raft.CommitIndex < Raft.LastIndex) return;
+        if (Raft.LacksLog || Raft.Leader.IsNone || Raft.LastIndex == LogIndex.Zero || Raft.CommitIndex < Raft.LastIndex)
+            return;
         _isRecoveringState = false;
         LogIndex all = Raft.CommitIndex;
         Apply.Post(() => Apply.HeldUpTo = LogIndex.Min(Apply.HeldUpTo, all));
@@ -402,31 +452,40 @@ internal sealed class ShardReplica
         {
             _node.Wal.Append(Shard, effects.EntriesToWrite);
             _writtenStampMs = effects.EntriesToWrite[^1].Header.TimestampMs;
-            foreach (LogEntry entry in effects.EntriesToWrite) LogBytesSinceCheckpoint += entry.SizeBytes;
+            foreach (LogEntry entry in effects.EntriesToWrite)
+                LogBytesSinceCheckpoint += entry.SizeBytes;
         }
 
-        foreach (Message message in effects.Messages) Loop.Outbox.Add(message);
-        if (effects.CommitAdvanced) Apply.Committed(Raft.CommitIndex);
-        if (effects.Checkpoint is { } needed) Loop.Transfers.Need(this, needed, Loop.Peers.ConnectedPeers(), nowMicroseconds);
+        foreach (Message message in effects.Messages)
+            Loop.Outbox.Add(message);
+        if (effects.CommitAdvanced)
+            Apply.Committed(Raft.CommitIndex);
+        if (effects.Checkpoint is { } needed)
+            Loop.Transfers.Need(this, needed, Loop.Peers.ConnectedPeers(), nowMicroseconds);
         bool roleChanged = effects.RoleChanged;
         bool membershipChanged = effects.MembershipChanged;
-        foreach (ReadResult result in effects.Reads) Reads.Decided(result, nowMicroseconds);
+        foreach (ReadResult result in effects.Reads)
+            Reads.Decided(result, nowMicroseconds);
 
         effects.Clear();
-        if (membershipChanged) Loop.MembershipChanged();
-        if (roleChanged) RoleChanged(nowMicroseconds);
+        if (membershipChanged)
+            Loop.MembershipChanged();
+        if (roleChanged)
+            RoleChanged(nowMicroseconds);
         return roleChanged;
     }
 
     private void RoleChanged(long nowMicroseconds)
     {
         bool leads = Raft.Role == Role.Leader;
-        if (!leads) Proposals.Drop();
+        if (!leads)
+            Proposals.Drop();
         NodeId leader = Raft.Leader;
         bool sameAsBefore = leader == _routedTo && Raft.Term == _routedTerm;
         Term term = leads ? Raft.Term : Term.Zero;
         Apply.Post(() => Apply.Leases.LeadershipChanged(term, Clock));
-        if (leader.IsNone || sameAsBefore) return;
+        if (leader.IsNone || sameAsBefore)
+            return;
         _routedTo = leader;
         _routedTerm = Raft.Term;
         _duties.TermStarted(nowMicroseconds);

@@ -10,7 +10,8 @@ internal static class CommandBodies
     /// <summary>The body of tick and checkpoint commands.</summary>
     public static ReadOnlyMemory<byte> Empty { get; } = Write(static writer => EmptyCommand.Write(writer));
 
-    public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) => Write(writer => SettingsCommand.Write(writer, settings));
+    public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) =>
+        Write(writer => SettingsCommand.Write(writer, settings));
 
     /// <summary>Returns the bytes that <paramref name="write"/> produces.</summary>
     public static ReadOnlyMemory<byte> Write(Action<MessagePackWriter> write)

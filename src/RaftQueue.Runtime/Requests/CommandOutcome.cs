@@ -10,7 +10,8 @@ public readonly record struct CommandOutcome(
     ShardId Shard,
     LogIndex Index,
     ResultCode Code,
-    ReadOnlyMemory<byte> Result)
+    ReadOnlyMemory<byte> Result
+)
 {
     public static CommandOutcome Applied(ShardId shard, LogIndex index, ResultCode code, ReadOnlyMemory<byte> result) =>
         new(OutcomeKind.Applied, NotAppliedReason.None, shard, index, code, result);

@@ -28,16 +28,25 @@ internal static class EntryBuilder
     }
 
     public static LogEntry Build(
-        ShardId shard, Term term, LogIndex index, long timestampMs, List<WaitingCommand> commands, int start, int count)
+        ShardId shard,
+        Term term,
+        LogIndex index,
+        long timestampMs,
+        List<WaitingCommand> commands,
+        int start,
+        int count
+    )
     {
-        if (count != 1 || !TryBuildInPlace(commands[start], out Memory<byte> entry)) entry = Copy(commands, start, count);
+        if (count != 1 || !TryBuildInPlace(commands[start], out Memory<byte> entry))
+            entry = Copy(commands, start, count);
         return LogEntry.Seal(shard, term, index, timestampMs, entry, count);
     }
 
     private static byte[] Copy(List<WaitingCommand> commands, int start, int count)
     {
         int length = 0;
-        for (int i = start; i < start + count; i++) length += commands[i].Size;
+        for (int i = start; i < start + count; i++)
+            length += commands[i].Size;
         byte[] bytes = GC.AllocateUninitializedArray<byte>(EntryHeader.Size + length);
         int at = EntryHeader.Size;
         for (int i = start; i < start + count; i++)
@@ -59,9 +68,11 @@ internal static class EntryBuilder
     private static bool TryBuildInPlace(in WaitingCommand command, out Memory<byte> entry)
     {
         entry = default;
-        if (!command.IsAlone || !MemoryMarshal.TryGetArray(command.Body, out ArraySegment<byte> body)) return false;
+        if (!command.IsAlone || !MemoryMarshal.TryGetArray(command.Body, out ArraySegment<byte> body))
+            return false;
         int start = body.Offset - CommandFrame.HeaderSize - EntryHeader.Size;
-        if (start < 0) return false;
+        if (start < 0)
+            return false;
         entry = body.Array.AsMemory(start, EntryHeader.Size + command.Size);
         return true;
     }

@@ -29,12 +29,30 @@ internal static class JitWarmup
         Apply(store, output, CommandType.Lease, WriteLease());
         List<LeaseReference> leases = GrantsOf(output);
         Invariant.That(leases.Count == Jobs, "the warm-up leases every job that it enqueued");
-        Apply(store, output, CommandType.Extend, WriteToken(leases[0], static (lease, writer) =>
-            new ExtendItem { Lease = lease, LeaseMs = 1000 }.Write(writer)));
-        Apply(store, output, CommandType.Reschedule, WriteToken(leases[0], static (lease, writer) =>
-            new RescheduleItem { Lease = lease, DelayMs = 1000 }.Write(writer)));
-        Apply(store, output, CommandType.Nack, WriteToken(leases[1], static (lease, writer) => new NackItem { Lease = lease }.Write(writer)));
-        Apply(store, output, CommandType.Ack, WriteToken(leases[2], static (lease, writer) => new AckItem { Lease = lease }.Write(writer)));
+        Apply(
+            store,
+            output,
+            CommandType.Extend,
+            WriteToken(leases[0], static (lease, writer) => new ExtendItem { Lease = lease, LeaseMs = 1000 }.Write(writer))
+        );
+        Apply(
+            store,
+            output,
+            CommandType.Reschedule,
+            WriteToken(leases[0], static (lease, writer) => new RescheduleItem { Lease = lease, DelayMs = 1000 }.Write(writer))
+        );
+        Apply(
+            store,
+            output,
+            CommandType.Nack,
+            WriteToken(leases[1], static (lease, writer) => new NackItem { Lease = lease }.Write(writer))
+        );
+        Apply(
+            store,
+            output,
+            CommandType.Ack,
+            WriteToken(leases[2], static (lease, writer) => new AckItem { Lease = lease }.Write(writer))
+        );
         Apply(store, output, CommandType.Tick, CommandBodies.Empty);
         return store.AppliedIndex.Value;
     }
@@ -49,25 +67,33 @@ internal static class JitWarmup
         Invariant.That(output.Codes[0] == ResultCode.Ok, "every warm-up command succeeds");
     }
 
-    private static ReadOnlyMemory<byte> WriteEnqueue(bool single, int jobs) => CommandBodies.Write(writer =>
-    {
-        EnqueueCommand.WriteStart(writer, default, "rehearsal"u8, single, jobs);
-        for (int i = 0; i < jobs; i++)
-            new JobSpec { PayloadKind = PayloadKind.Json, Payload = "{}"u8, DelayMs = i == 0 ? 1000 : null }.Write(writer);
-    });
+    private static ReadOnlyMemory<byte> WriteEnqueue(bool single, int jobs) =>
+        CommandBodies.Write(writer =>
+        {
+            EnqueueCommand.WriteStart(writer, default, "rehearsal"u8, single, jobs);
+            for (int i = 0; i < jobs; i++)
+                new JobSpec
+                {
+                    PayloadKind = PayloadKind.Json,
+                    Payload = "{}"u8,
+                    DelayMs = i == 0 ? 1000 : null,
+                }.Write(writer);
+        });
 
-    private static ReadOnlyMemory<byte> WriteLease() => CommandBodies.Write(static writer =>
-    {
-        LeaseCommand.WriteStart(writer, default, 1);
-        writer.WriteString("rehearsal"u8);
-        LeaseCommand.WriteEnd(writer, Jobs, 60_000, default, 0, 1 << 20);
-    });
+    private static ReadOnlyMemory<byte> WriteLease() =>
+        CommandBodies.Write(static writer =>
+        {
+            LeaseCommand.WriteStart(writer, default, 1);
+            writer.WriteString("rehearsal"u8);
+            LeaseCommand.WriteEnd(writer, Jobs, 60_000, default, 0, 1 << 20);
+        });
 
-    private static ReadOnlyMemory<byte> WriteToken(LeaseReference lease, Action<LeaseReference, MessagePackWriter> write) => CommandBodies.Write(writer =>
-    {
-        TokenCommand.WriteStart(writer, default, 1);
-        write(lease, writer);
-    });
+    private static ReadOnlyMemory<byte> WriteToken(LeaseReference lease, Action<LeaseReference, MessagePackWriter> write) =>
+        CommandBodies.Write(writer =>
+        {
+            TokenCommand.WriteStart(writer, default, 1);
+            write(lease, writer);
+        });
 
     private static List<LeaseReference> GrantsOf(ApplyOutput output)
     {

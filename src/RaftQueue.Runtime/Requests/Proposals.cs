@@ -68,17 +68,20 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             ReadOnlyMemory<byte> body = payload.Slice(position + CommandFrame.HeaderSize, frame.Body.Length);
             bool isAlone = position == 0 && rest.IsEmpty;
             position += frame.Size;
-            if (frame.Type < CommandFrame.FirstJobType) continue;
+            if (frame.Type < CommandFrame.FirstJobType)
+                continue;
             if (reason is NotAppliedReason.None)
                 Add(new WaitingCommand(type, frame.Origin, from, frame.RequestNumber, body, null) { IsAlone = isAlone });
-            else Reject(from, reason, frame.RequestNumber);
+            else
+                Reject(from, reason, frame.RequestNumber);
         }
     }
 
     /// <summary>
     /// Returns when the batch is proposed even if the previous entry is not committed yet, in monotonic microseconds.
     /// </summary>
-    public long NextDeadline(long nowMicroseconds) => _waiting.Count > 0 && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : long.MaxValue;
+    public long NextDeadline(long nowMicroseconds) =>
+        _waiting.Count > 0 && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : long.MaxValue;
 
     /// <summary>Publishes the batch deadline at the end of an iteration. Returns true if batching has just ended.</summary>
     public bool PublishBatchDeadline(long nowMicroseconds)
@@ -88,12 +91,15 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 
     private bool IsBatching(long nowMicroseconds) =>
-        nowMicroseconds < _proposedAt + BatchMicroseconds && _waitingBytes < MaxBatchBytes && replica.Raft.LastIndex > replica.Raft.CommitIndex;
+        nowMicroseconds < _proposedAt + BatchMicroseconds
+        && _waitingBytes < MaxBatchBytes
+        && replica.Raft.LastIndex > replica.Raft.CommitIndex;
 
     /// <summary>Builds and proposes entries for as long as Raft accepts them.</summary>
     public void Flush(long nowMicroseconds)
     {
-        if (_waiting.Count == 0 || IsBatching(nowMicroseconds)) return;
+        if (_waiting.Count == 0 || IsBatching(nowMicroseconds))
+            return;
         DropRefused();
         RaftNode raft = replica.Raft;
         int next = 0;
@@ -102,8 +108,16 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             int count = EntryBuilder.CountFitting(_waiting, next);
             bool isAwaitedElsewhere = _waiting.FindIndex(next, count, command => command.OriginNode != node.Self) >= 0;
             LogEntry entry = EntryBuilder.Build(
-                replica.Shard, raft.Term, raft.LastIndex.Next, replica.NextStampMs(), _waiting, next, count);
-            if (raft.Propose(entry, nowMicroseconds / 1000, isAwaitedElsewhere) != ProposeResult.Accepted) break;
+                replica.Shard,
+                raft.Term,
+                raft.LastIndex.Next,
+                replica.NextStampMs(),
+                _waiting,
+                next,
+                count
+            );
+            if (raft.Propose(entry, nowMicroseconds / 1000, isAwaitedElsewhere) != ProposeResult.Accepted)
+                break;
             _proposedAt = nowMicroseconds;
             for (int end = next + count; next < end; next++)
             {
@@ -123,7 +137,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         foreach (WaitingCommand command in _waiting)
         {
-            if (command.Local is not null) replica.Router.Return(command.Local);
+            if (command.Local is not null)
+                replica.Router.Return(command.Local);
             else if (command.OriginNode != node.Self && command.Type != CommandType.Lease)
             {
                 Reject(command.OriginNode, NotAppliedReason.NoLeader, command.Number);
@@ -144,7 +159,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// </summary>
     public NotAppliedReason LogRejectionReason()
     {
-        if (node.IsDiskFull || replica.VotersAreFull) return NotAppliedReason.DiskFull;
+        if (node.IsDiskFull || replica.VotersAreFull)
+            return NotAppliedReason.DiskFull;
         return node.Wal.SegmentsPinnedBy(replica.Shard) > MaxPinnedSegments ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 
@@ -154,11 +170,14 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// </summary>
     private NotAppliedReason RejectionReason(CommandType type)
     {
-        if (node.StateOutOfSpace) return NotAppliedReason.DiskFull;
+        if (node.StateOutOfSpace)
+            return NotAppliedReason.DiskFull;
         bool finishing = type.IsFinishing();
-        if (!finishing && LogRejectionReason() is not NotAppliedReason.None and var reason) return reason;
+        if (!finishing && LogRejectionReason() is not NotAppliedReason.None and var reason)
+            return reason;
         int factor = finishing ? ReplyTable.FinishingFactor : 1;
-        bool full = _waitingBytes > ReplyTable.BytesFor(finishing, MaxWaitingBytes) || _waiting.Count > factor * MaxWaitingCommands;
+        bool full =
+            _waitingBytes > ReplyTable.BytesFor(finishing, MaxWaitingBytes) || _waiting.Count > factor * MaxWaitingCommands;
         return full ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 
@@ -166,7 +185,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
-            if (_waiting[i].Local is not { Refused: true }) continue;
+            if (_waiting[i].Local is not { Refused: true })
+                continue;
             _waitingBytes -= _waiting[i].Size;
             _waiting.RemoveAt(i);
         }
@@ -188,7 +208,8 @@ internal readonly record struct WaitingCommand(
     NodeId OriginNode,
     ulong Number,
     ReadOnlyMemory<byte> Body,
-    PendingRequest? Local)
+    PendingRequest? Local
+)
 {
     /// <summary>Whether the command arrived in its own message, whose buffer nothing else reads.</summary>
     public bool IsAlone { get; init; }

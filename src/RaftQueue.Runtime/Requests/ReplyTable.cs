@@ -24,7 +24,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     {
         get
         {
-            lock (_gate) return _count;
+            lock (_gate)
+                return _count;
         }
     }
 
@@ -33,13 +34,15 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
 
     public void Close()
     {
-        lock (_gate) IsClosed = true;
+        lock (_gate)
+            IsClosed = true;
     }
 
     /// <summary>
     /// Returns the byte limit for a kind of request, given that new work is limited to <paramref name="maxBytes"/>.
     /// </summary>
-    public static long BytesFor(bool finishing, long maxBytes) => finishing ? maxBytes + Math.Min(maxBytes, FinishingBytes) : maxBytes;
+    public static long BytesFor(bool finishing, long maxBytes) =>
+        finishing ? maxBytes + Math.Min(maxBytes, FinishingBytes) : maxBytes;
 
     /// <summary>Returns false if too many requests are in flight or the node is stopping.</summary>
     public bool TryAdd(PendingRequest request)
@@ -48,8 +51,10 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         long bytesLimit = BytesFor(request.IsFinishing, maxBytes);
         lock (_gate)
         {
-            if (IsClosed || _count >= maxRequests * factor || _bytes + request.Body.Length > bytesLimit) return false;
-            if (!_shards.TryGetValue(request.Shard, out Dictionary<ulong, PendingRequest>? requests)) _shards.Add(request.Shard, requests = []);
+            if (IsClosed || _count >= maxRequests * factor || _bytes + request.Body.Length > bytesLimit)
+                return false;
+            if (!_shards.TryGetValue(request.Shard, out Dictionary<ulong, PendingRequest>? requests))
+                _shards.Add(request.Shard, requests = []);
             requests.Add(request.Number, request);
             _count++;
             _bytes += request.Body.Length;
@@ -63,7 +68,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         request = null;
         lock (_gate)
         {
-            if (_shards.GetValueOrDefault(shard)?.Remove(number, out request) != true) return false;
+            if (_shards.GetValueOrDefault(shard)?.Remove(number, out request) != true)
+                return false;
             _count--;
             _bytes -= request!.Body.Length;
             return true;
@@ -76,7 +82,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     public bool TryGet(ShardId shard, ulong number, [NotNullWhen(true)] out PendingRequest? request)
     {
         request = null;
-        lock (_gate) return _shards.GetValueOrDefault(shard)?.TryGetValue(number, out request) == true;
+        lock (_gate)
+            return _shards.GetValueOrDefault(shard)?.TryGetValue(number, out request) == true;
     }
 
     /// <summary>Appends every open request of a shard, oldest first.</summary>
@@ -84,7 +91,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     {
         lock (_gate)
         {
-            if (_shards.TryGetValue(shard, out Dictionary<ulong, PendingRequest>? requests)) into.AddRange(requests.Values);
+            if (_shards.TryGetValue(shard, out Dictionary<ulong, PendingRequest>? requests))
+                into.AddRange(requests.Values);
         }
 
         into.Sort(static (left, right) => left.Number.CompareTo(right.Number));

@@ -29,12 +29,23 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
         {
             int end = FillFrame(next, nowMicroseconds, out ReadOnlyMemory<byte> rest);
             NodeId leader = replica.Raft.Leader;
-            bool sent = !leader.IsNone && leader != node.Self
-                && node.Network.Send(leader, FrameKind.Forward, replica.Shard, urgent: _requests[next].IsLease, _buffer.WrittenSpan, rest);
+            bool sent =
+                !leader.IsNone
+                && leader != node.Self
+                && node.Network.Send(
+                    leader,
+                    FrameKind.Forward,
+                    replica.Shard,
+                    urgent: _requests[next].IsLease,
+                    _buffer.WrittenSpan,
+                    rest
+                );
             for (; next < end; next++)
             {
-                if (sent) _requests[next].Sent(leader);
-                else replica.Router.Return(_requests[next]);
+                if (sent)
+                    _requests[next].Sent(leader);
+                else
+                    replica.Router.Return(_requests[next]);
             }
         }
 
@@ -68,8 +79,11 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
         }
 
         int end = start;
-        while (end < _requests.Count && !_requests[end].IsLease
-            && (end == start || _buffer.Length + _requests[end].Body.Length <= EntryBuilder.TargetBytes))
+        while (
+            end < _requests.Count
+            && !_requests[end].IsLease
+            && (end == start || _buffer.Length + _requests[end].Body.Length <= EntryBuilder.TargetBytes)
+        )
         {
             WriteHeader(_requests[end]);
             _buffer.Write(_requests[end++].Body.Span);
@@ -81,7 +95,12 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
     private void WriteHeader(PendingRequest request)
     {
         CommandFrame.WriteHeader(
-            _buffer.GetSpan(CommandFrame.HeaderSize), (ushort)request.Type, node.Incarnation, request.Number, request.Body.Length);
+            _buffer.GetSpan(CommandFrame.HeaderSize),
+            (ushort)request.Type,
+            node.Incarnation,
+            request.Number,
+            request.Body.Length
+        );
         _buffer.Advance(CommandFrame.HeaderSize);
     }
 }

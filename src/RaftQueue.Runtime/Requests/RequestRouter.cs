@@ -26,7 +26,11 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// the command completes. Thread-safe.
     /// </summary>
     public Task<CommandOutcome> Submit(
-        CommandType type, ReadOnlyMemory<byte> body, out PendingRequest request, long waitUntilMicroseconds = 0)
+        CommandType type,
+        ReadOnlyMemory<byte> body,
+        out PendingRequest request,
+        long waitUntilMicroseconds = 0
+    )
     {
         long now = node.Clock.MonotonicMicroseconds;
         PendingRequest sent = request = new PendingRequest(node.CompletionOptions)
@@ -40,13 +44,18 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             DeadlineMicroseconds = Math.Max(now, waitUntilMicroseconds) + (node.Options.RequestTimeoutMs * 1000L),
         };
         Task<CommandOutcome> completion = request.Task;
-        NotAppliedReason reason = body.Length > MaxBodyBytes ? NotAppliedReason.TooLarge
+        NotAppliedReason reason =
+            body.Length > MaxBodyBytes ? NotAppliedReason.TooLarge
             : node.Replies.TryAdd(request) ? NotAppliedReason.None
-            : node.Replies.IsClosed ? NotAppliedReason.Stopping : NotAppliedReason.Overloaded;
-        if (reason is not NotAppliedReason.None) request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
+            : node.Replies.IsClosed ? NotAppliedReason.Stopping
+            : NotAppliedReason.Overloaded;
+        if (reason is not NotAppliedReason.None)
+            request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
         // a lease request goes to the apply loop first
-        else if (request.IsLease || body.Length > ShortBodyBytes) replica.Loop.Post(at => Route(sent, at));
-        else replica.Loop.PostCommand(replica, at => Route(sent, at));
+        else if (request.IsLease || body.Length > ShortBodyBytes)
+            replica.Loop.Post(at => Route(sent, at));
+        else
+            replica.Loop.PostCommand(replica, at => Route(sent, at));
         return completion;
     }
 
@@ -54,13 +63,19 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// Submits a lease request that waits for jobs until the given time. Jobs granted after the caller has left are revoked.
     /// Thread-safe.
     /// </summary>
-    public async Task<CommandOutcome> LeaseAsync(ReadOnlyMemory<byte> body, long waitUntilMicroseconds, CancellationToken callerGone)
+    public async Task<CommandOutcome> LeaseAsync(
+        ReadOnlyMemory<byte> body,
+        long waitUntilMicroseconds,
+        CancellationToken callerGone
+    )
     {
         Task<CommandOutcome> completion = Submit(CommandType.Lease, body, out PendingRequest request, waitUntilMicroseconds);
         CommandOutcome outcome;
-        using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request)))) outcome = await completion.ConfigureAwait(false);
+        using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request))))
+            outcome = await completion.ConfigureAwait(false);
         bool isGrant = outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
-        if (isGrant && callerGone.IsCancellationRequested && !request.IsKeyedLease) Revoke(outcome.Result.Span);
+        if (isGrant && callerGone.IsCancellationRequested && !request.IsKeyedLease)
+            Revoke(outcome.Result.Span);
         return outcome;
     }
 
@@ -68,20 +83,32 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     public void Revoke(ReadOnlySpan<byte> leaseResult)
     {
         // The outcome does not matter, because the leases expire if the command is rejected or lost.
-        if (RevokeBody.FromLeaseResult(leaseResult) is { } body) _ = Submit(CommandType.Revoke, body, out _);
+        if (RevokeBody.FromLeaseResult(leaseResult) is { } body)
+            _ = Submit(CommandType.Revoke, body, out _);
     }
 
     /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>
     public void Route(PendingRequest request, long nowMicroseconds)
     {
-        if (_endsWaits) request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
+        if (_endsWaits)
+            request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
         NodeId leader = replica.Raft.Leader;
-        if (request.IsLease && replica.IsStalled) Withdraw(request);
-        else if (leader.IsNone || replica.CannotServe || CannotRespond) _unsent.Add(request);
-        else if (leader != node.Self) Forwarder.Add(request);
-        else if (request.IsLease) LeaseHere(request);
-        else if (!request.IsFinishing && request.Copies == 0 && replica.Proposals.LogRejectionReason() is not NotAppliedReason.None and var reason) Refuse(request, reason);
-        else replica.Proposals.Add(request);
+        if (request.IsLease && replica.IsStalled)
+            Withdraw(request);
+        else if (leader.IsNone || replica.CannotServe || CannotRespond)
+            _unsent.Add(request);
+        else if (leader != node.Self)
+            Forwarder.Add(request);
+        else if (request.IsLease)
+            LeaseHere(request);
+        else if (
+            !request.IsFinishing
+            && request.Copies == 0
+            && replica.Proposals.LogRejectionReason() is not NotAppliedReason.None and var reason
+        )
+            Refuse(request, reason);
+        else
+            replica.Proposals.Add(request);
     }
 
     /// <summary>Reroutes every open request after a change of leader or term.</summary>
@@ -89,7 +116,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         _unsent.Clear();
         Forwarder.Clear();
-        foreach (PendingRequest request in OpenRequests()) Route(request, nowMicroseconds);
+        foreach (PendingRequest request in OpenRequests())
+            Route(request, nowMicroseconds);
     }
 
     /// <summary>
@@ -97,20 +125,23 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     public void Reconnected(NodeId peer, long nowMicroseconds)
     {
-        if (peer == replica.Raft.Leader) LeaderChanged(nowMicroseconds);
+        if (peer == replica.Raft.Leader)
+            LeaderChanged(nowMicroseconds);
     }
 
     /// <summary>Retries the requests that could not be sent.</summary>
     public void Retry(long nowMicroseconds)
     {
-        if (_unsent.Count == 0 || replica.Raft.Leader.IsNone) return;
+        if (_unsent.Count == 0 || replica.Raft.Leader.IsNone)
+            return;
         _open.Clear();
         _open.AddRange(_unsent);
         _open.Sort(static (left, right) => left.Number.CompareTo(right.Number));
         _unsent.Clear();
         foreach (PendingRequest request in _open)
         {
-            if (node.Replies.TryGet(replica.Shard, request.Number, out _)) Route(request, nowMicroseconds);
+            if (node.Replies.TryGet(replica.Shard, request.Number, out _))
+                Route(request, nowMicroseconds);
         }
     }
 
@@ -120,12 +151,16 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// <summary>Handles a node's notice that it did not propose a request.</summary>
     public void Rejected(NodeId from, NotAppliedReason reason, ulong number)
     {
-        if (!node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) || request.SentTo != from) return;
+        if (!node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) || request.SentTo != from)
+            return;
         bool onlyCopy = request.Copies == 1;
-        if (onlyCopy) request.MarkNotProposed();
+        if (onlyCopy)
+            request.MarkNotProposed();
         // While another copy may be in flight the outcome is not definite, so the request is resent.
-        if (onlyCopy && reason is not NotAppliedReason.NoLeader) Refuse(request, reason);
-        else _unsent.Add(request);
+        if (onlyCopy && reason is not NotAppliedReason.NoLeader)
+            Refuse(request, reason);
+        else
+            _unsent.Add(request);
     }
 
     /// <summary>
@@ -136,7 +171,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         long leaderWait = node.Options.LeaderWaitMs * 1000L;
         foreach (PendingRequest request in OpenRequests())
         {
-            bool waitedTooLong = request.Copies == 0 && nowMicroseconds - request.ArrivedMicroseconds >= leaderWait
+            bool waitedTooLong =
+                request.Copies == 0
+                && nowMicroseconds - request.ArrivedMicroseconds >= leaderWait
                 && nowMicroseconds - request.WaitUntilMicroseconds >= leaderWait;
             if (request.IsLease && replica.IsStalled)
             {
@@ -149,13 +186,18 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             else if (nowMicroseconds >= request.DeadlineMicroseconds)
             {
                 _unsent.Remove(request);
-                if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.Unknown(replica.Shard));
+                if (node.Replies.TryTake(request))
+                    request.Complete(CommandOutcome.Unknown(replica.Shard));
             }
-            else if (request.IsLease && request.Copies > 0
-                && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000)
+            else if (
+                request.IsLease
+                && request.Copies > 0
+                && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000
+            )
             {
                 // There may be no leader left if all nodes stop at the same time.
-                if (_endsWaits) CompleteAsUnknown(request);
+                if (_endsWaits)
+                    CompleteAsUnknown(request);
                 else if (!request.WasResent)
                 {
                     // The request or its empty response may have been lost. The leader recognizes a resent request as the same
@@ -173,8 +215,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     private void Withdraw(PendingRequest request)
     {
-        if (request.Copies > 0) CompleteAsUnknown(request);
-        else Refuse(request, NotAppliedReason.CannotAnswer);
+        if (request.Copies > 0)
+            CompleteAsUnknown(request);
+        else
+            Refuse(request, NotAppliedReason.CannotAnswer);
     }
 
     /// <summary>
@@ -183,8 +227,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     private void CancelLease(PendingRequest request)
     {
-        if (request.Copies > 0) CompleteAsUnknown(request);
-        else Refuse(request, NotAppliedReason.Stopping);
+        if (request.Copies > 0)
+            CompleteAsUnknown(request);
+        else
+            Refuse(request, NotAppliedReason.Stopping);
     }
 
     /// <summary>
@@ -206,7 +252,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         foreach (PendingRequest request in OpenRequests())
         {
-            if (request.IsLease && request.Copies > 0 && !request.IsKeyedLease) CompleteAsUnknown(request);
+            if (request.IsLease && request.Copies > 0 && !request.IsKeyedLease)
+                CompleteAsUnknown(request);
         }
     }
 
@@ -218,7 +265,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         foreach (PendingRequest request in OpenRequests())
         {
-            if (request.Copies > 0) CompleteAsUnknown(request);
+            if (request.Copies > 0)
+                CompleteAsUnknown(request);
         }
 
         LeaderChanged(nowMicroseconds);
@@ -234,7 +282,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         replica.Apply.Post(replica.Apply.Enqueues.EndWaits);
         foreach (PendingRequest request in OpenRequests())
         {
-            if (request.IsLease) Route(request, nowMicroseconds);
+            if (request.IsLease)
+                Route(request, nowMicroseconds);
         }
     }
 
@@ -243,8 +292,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         foreach (PendingRequest request in OpenRequests())
         {
-            if (request.Copies == 0) Refuse(request, NotAppliedReason.Stopping);
-            else if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.Unknown(replica.Shard));
+            if (request.Copies == 0)
+                Refuse(request, NotAppliedReason.Stopping);
+            else if (node.Replies.TryTake(request))
+                request.Complete(CommandOutcome.Unknown(replica.Shard));
         }
     }
 
@@ -261,10 +312,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     private void CompleteAsUnknown(PendingRequest request)
     {
-        if (!node.Replies.TryTake(request)) return;
+        if (!node.Replies.TryTake(request))
+            return;
         request.Refused = true;
         _unsent.Remove(request);
-        if (request.IsLease) CancelAtLeader(request);
+        if (request.IsLease)
+            CancelAtLeader(request);
         request.Complete(CommandOutcome.Unknown(replica.Shard));
     }
 
@@ -278,7 +331,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// The reason why a request was never sent. A leader that has not proposed it within the timeout is blocked by its own disk
     /// or those of its followers.
     /// </summary>
-    private NotAppliedReason UnsentReason => CannotRespond ? NotAppliedReason.CannotAnswer
+    private NotAppliedReason UnsentReason =>
+        CannotRespond ? NotAppliedReason.CannotAnswer
         : replica.Raft.Role == Role.Leader && !replica.CannotServe ? NotAppliedReason.Overloaded
         : NotAppliedReason.NoLeader;
 
@@ -286,7 +340,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         request.Sent(node.Self);
         long waitUntil = request.WaitUntilMicroseconds;
-        replica.Apply.Post(() => replica.Apply.Leases.Arrive(node.Self, node.Incarnation, request.Number, request.Body, waitUntil));
+        replica.Apply.Post(() =>
+            replica.Apply.Leases.Arrive(node.Self, node.Incarnation, request.Number, request.Body, waitUntil)
+        );
     }
 
     /// <summary>Asks the leader that received a lease request to remove it from its wait list.</summary>
@@ -306,6 +362,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         request.Refused = true;
         _unsent.Remove(request);
-        if (node.Replies.TryTake(request)) request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
+        if (node.Replies.TryTake(request))
+            request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
     }
 }

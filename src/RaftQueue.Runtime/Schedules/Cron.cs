@@ -28,7 +28,14 @@ public sealed class Cron
     };
 
     private static readonly CronField[] Fields =
-        [CronField.Second, CronField.Minute, CronField.Hour, CronField.DayOfMonth, CronField.Month, CronField.DayOfWeek];
+    [
+        CronField.Second,
+        CronField.Minute,
+        CronField.Hour,
+        CronField.DayOfMonth,
+        CronField.Month,
+        CronField.DayOfWeek,
+    ];
 
     private readonly SortedSet<int>[] _values;
     private readonly CronExpression[] _expressions;
@@ -42,7 +49,8 @@ public sealed class Cron
         string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal);
         _isInterval = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
         // Cronos rejects a step of a day or more, and leading zeros in a step.
-        if (_isInterval) hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
+        if (_isInterval)
+            hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
         string time = $"{List(0)} {List(1)} {(_isInterval ? hours : List(2))}";
         bool eitherDay = parts[3][0] != '*' && parts[5][0] != '*';
         string[] days = eitherDay ? [$"{List(3)} {List(4)} *", $"* {List(4)} {List(5)}"] : [$"{List(3)} {List(4)} {List(5)}"];
@@ -64,17 +72,21 @@ public sealed class Cron
         }
 
         string[] parts = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        if (parts.Length == 5) parts = ["0", .. parts];
+        if (parts.Length == 5)
+            parts = ["0", .. parts];
         if (parts.Length != 6)
         {
-            error = $"Has {parts.Length} fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.";
+            error =
+                $"Has {parts.Length} fields, but must have five (minute, hour, day of the month, month, "
+                + $"day of the week) or six with seconds first.";
             return false;
         }
 
         var values = new SortedSet<int>[Fields.Length];
         for (int i = 0; i < Fields.Length; i++)
         {
-            if (!Fields[i].TryRead(parts[i], out values[i], out error)) return false;
+            if (!Fields[i].TryRead(parts[i], out values[i], out error))
+                return false;
         }
 
         cron = new Cron(parts, values, zone);
@@ -90,7 +102,8 @@ public sealed class Cron
         long? next = null;
         foreach (CronExpression expression in _expressions)
         {
-            if (Next(expression, afterMs) is { } time && !(time >= next)) next = time;
+            if (Next(expression, afterMs) is { } time && !(time >= next))
+                next = time;
         }
 
         return next;
@@ -102,7 +115,8 @@ public sealed class Cron
         while (expression.GetNextOccurrence(after, _zone) is { } next)
         {
             // Cronos moves a time in a skipped hour to after the gap, even for intervals, so such results are filtered out.
-            if (!_isInterval || Matches(next)) return next.ToUnixTimeMilliseconds();
+            if (!_isInterval || Matches(next))
+                return next.ToUnixTimeMilliseconds();
             after = next;
         }
 

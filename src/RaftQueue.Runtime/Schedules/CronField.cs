@@ -13,8 +13,23 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
     public static readonly CronField Minute = new("minute", 0, 59);
     public static readonly CronField Hour = new("hour", 0, 23);
     public static readonly CronField DayOfMonth = new("day of the month", 1, 31);
-    public static readonly CronField Month =
-        new("month", 1, 12, "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec");
+    public static readonly CronField Month = new(
+        "month",
+        1,
+        12,
+        "jan",
+        "feb",
+        "mar",
+        "apr",
+        "may",
+        "jun",
+        "jul",
+        "aug",
+        "sep",
+        "oct",
+        "nov",
+        "dec"
+    );
 
     /// <summary>Both 0 and 7 mean Sunday.</summary>
     public static readonly CronField DayOfWeek = new("day of the week", 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat");
@@ -31,7 +46,8 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
         foreach (string part in text.Split(','))
         {
             error = Add(part, values);
-            if (error.Length > 0) return false;
+            if (error.Length > 0)
+                return false;
         }
 
         error = "";
@@ -43,17 +59,23 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
     {
         string[] steps = part.Split('/');
         string[] ends = steps[0] == "*" ? [] : steps[0].Split('-');
-        if (steps.Length > 2 || ends.Length > 2) return $"\"{part}\" is not a valid {Name}: use {AllowedValues}, a range such as {Min}-{Max}, or a step such as */2.";
+        if (steps.Length > 2 || ends.Length > 2)
+            return $"\"{part}\" is not a valid {Name}: use {AllowedValues}, a range such as {Min}-{Max}, or a step such as */2.";
         int step = 1;
         if (steps.Length == 2 && !(int.TryParse(steps[1], NumberStyles.None, CultureInfo.InvariantCulture, out step) && step > 0))
             return $"\"{steps[1]}\" in \"{part}\" is not a valid step: use a positive integer.";
-        if (steps.Length == 2 && ends.Length == 1) return $"\"{part}\" is not a valid {Name}: a step needs a range, such as {ends[0]}-{Max}/{steps[1]}.";
+        if (steps.Length == 2 && ends.Length == 1)
+            return $"\"{part}\" is not a valid {Name}: a step needs a range, such as {ends[0]}-{Max}/{steps[1]}.";
         int first = Min;
         int last = Max;
-        if (ends.Length > 0 && !TryParseValue(ends[0], out first)) return $"{ends[0]} is not a valid {Name}: use {AllowedValues}.";
-        if (ends.Length > 0 && !TryParseValue(ends[^1], out last)) return $"{ends[^1]} is not a valid {Name}: use {AllowedValues}.";
-        if (first > last) return $"\"{part}\" is not a valid {Name}: the range ends before it begins.";
-        for (long value = first; value <= last; value += step) values.Add((int)value);
+        if (ends.Length > 0 && !TryParseValue(ends[0], out first))
+            return $"{ends[0]} is not a valid {Name}: use {AllowedValues}.";
+        if (ends.Length > 0 && !TryParseValue(ends[^1], out last))
+            return $"{ends[^1]} is not a valid {Name}: use {AllowedValues}.";
+        if (first > last)
+            return $"\"{part}\" is not a valid {Name}: the range ends before it begins.";
+        for (long value = first; value <= last; value += step)
+            values.Add((int)value);
         return "";
     }
 
@@ -61,7 +83,8 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
     {
         int name = Array.IndexOf(Names, text.ToLowerInvariant());
         value = Min + name;
-        if (name >= 0) return true;
+        if (name >= 0)
+            return true;
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value) && value >= Min && value <= Max;
     }
 }

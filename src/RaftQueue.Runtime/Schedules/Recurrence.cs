@@ -19,7 +19,12 @@ public sealed class Recurrence
     }
 
     /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
-    public static bool TryFromCron(string expression, TimeZoneInfo zone, [NotNullWhen(true)] out Recurrence? recurrence, out string error)
+    public static bool TryFromCron(
+        string expression,
+        TimeZoneInfo zone,
+        [NotNullWhen(true)] out Recurrence? recurrence,
+        out string error
+    )
     {
         bool isCron = Cron.TryParse(expression, zone, out Cron? cron, out error);
         recurrence = isCron ? new Recurrence(cron, 0) : null;
@@ -45,7 +50,8 @@ public sealed class Recurrence
     public List<long> Next(long afterMs, int count)
     {
         var times = new List<long>(count);
-        for (long? time = Next(afterMs); time is { } next && times.Count < count; time = Next(next)) times.Add(next);
+        for (long? time = Next(afterMs); time is { } next && times.Count < count; time = Next(next))
+            times.Add(next);
         return times;
     }
 
@@ -55,15 +61,19 @@ public sealed class Recurrence
     /// </summary>
     public long BeforeLast(long afterMs, long untilMs)
     {
-        if (Next(afterMs) is not { } first || first > untilMs) return afterMs;
-        if (_cron is null) return afterMs + (((untilMs - afterMs) / _everyMs - 1) * _everyMs);
+        if (Next(afterMs) is not { } first || first > untilMs)
+            return afterMs;
+        if (_cron is null)
+            return afterMs + (((untilMs - afterMs) / _everyMs - 1) * _everyMs);
         long low = afterMs;
         long high = untilMs;
         while (high - low > 1)
         {
             long middle = low + ((high - low) / 2);
-            if (_cron.Next(middle) <= untilMs) low = middle;
-            else high = middle;
+            if (_cron.Next(middle) <= untilMs)
+                low = middle;
+            else
+                high = middle;
         }
 
         return low;

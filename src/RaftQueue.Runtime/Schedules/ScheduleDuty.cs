@@ -56,7 +56,8 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     {
         _isComputing = false;
         _times = times;
-        if (times is null) _notBefore = nowMicroseconds + RetryMicroseconds;
+        if (times is null)
+            _notBefore = nowMicroseconds + RetryMicroseconds;
     }
 
     /// <summary>Returns the command body, or null if no times could be computed. Runs on the apply loop.</summary>
@@ -67,12 +68,21 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         foreach (ScheduleTiming schedule in store.AwaitingTimes())
         {
             List<long> times = TimesOf(schedule, nowMs);
-            if (times.Count == 0) continue;
-            ScheduleTimesItem.Write(new MessagePackWriter(items), schedule.Name, schedule.Number, schedule.AfterMs, times.ToArray());
-            if (++count == MaxSchedules) break;
+            if (times.Count == 0)
+                continue;
+            ScheduleTimesItem.Write(
+                new MessagePackWriter(items),
+                schedule.Name,
+                schedule.Number,
+                schedule.AfterMs,
+                times.ToArray()
+            );
+            if (++count == MaxSchedules)
+                break;
         }
 
-        if (count == 0) return null;
+        if (count == 0)
+            return null;
         using var body = new PooledBuffer();
         new MessagePackWriter(body).WriteArrayHeader(count);
         body.Write(items.WrittenSpan);
@@ -83,17 +93,25 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     {
         string error = $"the time zone {schedule.TimeZone} is unknown on this node";
         Recurrence? recurrence = null;
-        if (schedule.EveryMs is { } everyMs) recurrence = Recurrence.Every(everyMs);
-        else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)) Recurrence.TryFromCron(schedule.Cron!, zone, out recurrence, out error);
+        if (schedule.EveryMs is { } everyMs)
+            recurrence = Recurrence.Every(everyMs);
+        else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone))
+            Recurrence.TryFromCron(schedule.Cron!, zone, out recurrence, out error);
         if (recurrence is null)
         {
             if (_logged.Add(schedule.Number))
-                node.Log.Error($"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node is the leader: {error}");
+                node.Log.Error(
+                    $"schedule {System.Text.Encoding.UTF8.GetString(schedule.Name)} cannot advance while this node "
+                        + $"is the leader: {error}"
+                );
             return [];
         }
 
         // After a long outage, skip the missed times unless the schedule fires all of them.
-        long after = schedule.Missed == MissedChoice.All ? schedule.AfterMs : recurrence.BeforeLast(schedule.AfterMs, nowMs - JobLimits.MissedScheduleMs);
+        long after =
+            schedule.Missed == MissedChoice.All
+                ? schedule.AfterMs
+                : recurrence.BeforeLast(schedule.AfterMs, nowMs - JobLimits.MissedScheduleMs);
         return recurrence.Next(after, schedule.FreeCapacity);
     }
 }

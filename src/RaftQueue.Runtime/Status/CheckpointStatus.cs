@@ -13,4 +13,11 @@ namespace RaftQueue.Runtime;
 /// <param name="FetchedBytes">The bytes of pages and page table fetched from peers by finished transfers.</param>
 /// <param name="RepairedPages">The number of corrupt pages that were repaired from peers.</param>
 public sealed record CheckpointStatus(
-    LogIndex Index, long Microseconds, long Bytes, long FileBytes, long LongestPauseMicroseconds, long FetchedBytes, long RepairedPages);
+    LogIndex Index,
+    long Microseconds,
+    long Bytes,
+    long FileBytes,
+    long LongestPauseMicroseconds,
+    long FetchedBytes,
+    long RepairedPages
+);

@@ -4,7 +4,12 @@ namespace RaftQueue.Runtime;
 
 /// <summary>A snapshot of what a node knows about itself and its peers.</summary>
 public sealed record NodeStatus(
-    string ClusterId, NodeId NodeId, Incarnation Incarnation, IReadOnlyList<ShardStatus> Shards, IReadOnlyList<LoopStatus> Loops)
+    string ClusterId,
+    NodeId NodeId,
+    Incarnation Incarnation,
+    IReadOnlyList<ShardStatus> Shards,
+    IReadOnlyList<LoopStatus> Loops
+)
 {
     /// <summary>Whether the disk has no space for the log or for state pages.</summary>
     public bool IsDiskFull { get; init; }

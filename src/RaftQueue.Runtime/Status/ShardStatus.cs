@@ -25,7 +25,8 @@ public sealed record ShardStatus(
     TransferStatus? Transfer,
     RepairStatus? Repair,
     bool IsStateUnconfirmed,
-    bool LacksLog)
+    bool LacksLog
+)
 {
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Most) IdempotencyKeys { get; init; }

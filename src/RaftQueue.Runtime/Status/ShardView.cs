@@ -14,4 +14,5 @@ internal sealed record ShardView(
     MembershipRecord? Membership,
     IReadOnlyList<PeerProgress> Peers,
     bool IsStateUnconfirmed,
-    bool LacksLog);
+    bool LacksLog
+);

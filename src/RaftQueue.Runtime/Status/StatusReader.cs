@@ -10,7 +10,12 @@ internal static class StatusReader
     {
         NodeShared node = parts.Shared;
         return new NodeStatus(
-            node.Options.ClusterId, node.Self, node.Incarnation, [.. parts.Applies.Select(shard => Describe(parts, shard))], [.. parts.Loops])
+            node.Options.ClusterId,
+            node.Self,
+            node.Incarnation,
+            [.. parts.Applies.Select(shard => Describe(parts, shard))],
+            [.. parts.Loops]
+        )
         {
             IsDiskFull = node.IsDiskFull,
         };
@@ -28,8 +33,10 @@ internal static class StatusReader
         var members = new List<MemberStatus>();
         if (view.Membership is { } membership)
         {
-            foreach (MemberInfo member in membership.Voters) members.Add(Describe(parts, member, view, last, isVoter: true));
-            foreach (MemberInfo member in membership.Learners) members.Add(Describe(parts, member, view, last, isVoter: false));
+            foreach (MemberInfo member in membership.Voters)
+                members.Add(Describe(parts, member, view, last, isVoter: true));
+            foreach (MemberInfo member in membership.Learners)
+                members.Add(Describe(parts, member, view, last, isVoter: false));
         }
 
         return new ShardStatus(
@@ -53,7 +60,8 @@ internal static class StatusReader
             link.Transfer,
             link.Repair,
             view.IsStateUnconfirmed,
-            view.LacksLog)
+            view.LacksLog
+        )
         {
             IdempotencyKeys = applied.IdempotencyKeys,
         };
@@ -66,12 +74,20 @@ internal static class StatusReader
         long lagMs = 0;
         foreach (PeerProgress peer in view.Peers)
         {
-            if (peer.Id != member.Id || isSelf) continue;
+            if (peer.Id != member.Id || isSelf)
+                continue;
             match = peer.Match;
-            if (peer.LastHeardMs >= 0) lagMs = Math.Max(0, (parts.Shared.Clock.MonotonicMicroseconds / 1000) - peer.LastHeardMs);
+            if (peer.LastHeardMs >= 0)
+                lagMs = Math.Max(0, (parts.Shared.Clock.MonotonicMicroseconds / 1000) - peer.LastHeardMs);
         }
 
         return new MemberStatus(
-            member.Id, member.HttpAddress, isVoter, match, lagMs, isSelf || parts.Replica.Peers.IsConnected(member.Id));
+            member.Id,
+            member.HttpAddress,
+            isVoter,
+            match,
+            lagMs,
+            isSelf || parts.Replica.Peers.IsConnected(member.Id)
+        );
     }
 }

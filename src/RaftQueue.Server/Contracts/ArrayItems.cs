@@ -12,12 +12,21 @@ public struct ArrayItems(RequestErrors errors, string name, int min, int max, in
     /// Opens the array that is the value of the member <paramref name="name"/>. If the value is not an array, records an error
     /// and returns false.
     /// </summary>
-    public static bool TryOpen(scoped ref ValueReader reader, RequestErrors errors, string name, int min, int max, out ArrayItems items)
+    public static bool TryOpen(
+        scoped ref ValueReader reader,
+        RequestErrors errors,
+        string name,
+        int min,
+        int max,
+        out ArrayItems items
+    )
     {
         bool isArray = reader.TryOpenArray(out int left);
         items = new ArrayItems(errors, name, min, max, left);
-        if (isArray) errors.Enter(name);
-        else FieldReading.Refuse(ref reader, errors, name, "Must be an array.");
+        if (isArray)
+            errors.Enter(name);
+        else
+            FieldReading.Refuse(ref reader, errors, name, "Must be an array.");
         return isArray;
     }
 
@@ -27,7 +36,8 @@ public struct ArrayItems(RequestErrors errors, string name, int min, int max, in
     /// </summary>
     public bool Next(scoped ref ValueReader reader)
     {
-        if (Count > 0) errors.Leave();
+        if (Count > 0)
+            errors.Leave();
         while (reader.NextItem(ref _left))
         {
             if (Count++ < max)
@@ -40,7 +50,8 @@ public struct ArrayItems(RequestErrors errors, string name, int min, int max, in
         }
 
         errors.Leave();
-        if (Count < min || Count > max) errors.Add(name, $"Must have {min} to {max} items, but has {Count}.");
+        if (Count < min || Count > max)
+            errors.Add(name, $"Must have {min} to {max} items, but has {Count}.");
         return false;
     }
 }

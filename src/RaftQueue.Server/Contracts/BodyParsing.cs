@@ -63,7 +63,8 @@ public static class BodyParsing
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = RequestLimits.MaxBodyDepth });
         try
         {
-            while (reader.Read() && reader.BytesConsumed <= position) Follow(ref reader, path);
+            while (reader.Read() && reader.BytesConsumed <= position)
+                Follow(ref reader, path);
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
@@ -78,7 +79,11 @@ public static class BodyParsing
         switch (reader.TokenType)
         {
             case JsonTokenType.PropertyName:
-                path[^1] = (reader.ValueSpan.Length <= Fields.MaxDisplayBytes ? reader.GetString() : Fields.ForDisplay(reader.ValueSpan), 0, false);
+                path[^1] = (
+                    reader.ValueSpan.Length <= Fields.MaxDisplayBytes ? reader.GetString() : Fields.ForDisplay(reader.ValueSpan),
+                    0,
+                    false
+                );
                 return;
             case JsonTokenType.StartObject:
                 path.Add((null, 0, false));
@@ -91,19 +96,23 @@ public static class BodyParsing
                 break;
         }
 
-        if (path.Count > 0 && path[^1].IsArray) path[^1] = (null, path[^1].Index + 1, true);
+        if (path.Count > 0 && path[^1].IsArray)
+            path[^1] = (null, path[^1].Index + 1, true);
     }
 
-    private static string Join(List<(string? Name, int Index, bool IsArray)> path) => string.Concat(path
-        .Where(part => part.IsArray || part.Name is not null)
-        .Select(part => "/" + (part.IsArray ? Text(part.Index) : RequestErrors.Escape(part.Name!))));
+    private static string Join(List<(string? Name, int Index, bool IsArray)> path) =>
+        string.Concat(
+            path.Where(part => part.IsArray || part.Name is not null)
+                .Select(part => "/" + (part.IsArray ? Text(part.Index) : RequestErrors.Escape(part.Name!)))
+        );
 
     /// <summary>Returns the reader's message with its position suffix replaced by a one-based line and byte.</summary>
     private static string MessageOf(JsonException exception)
     {
         string message = exception.Message;
         int cut = message.IndexOf(" LineNumber:", StringComparison.Ordinal);
-        if (cut > 0) message = message[..cut];
+        if (cut > 0)
+            message = message[..cut];
         return $"{message} (line {Text((exception.LineNumber ?? 0) + 1)}, byte {Text((exception.BytePositionInLine ?? 0) + 1)})";
     }
 

@@ -9,7 +9,8 @@ public static class FieldReading
 {
     public static long? Integer(scoped ref ValueReader reader, RequestErrors errors, string? name, long min, long max)
     {
-        if (reader.TryTakeNull()) return null;
+        if (reader.TryTakeNull())
+            return null;
         if (reader.Kind != ValueKind.Number)
         {
             Refuse(ref reader, errors, name, "Must be an integer.");
@@ -18,7 +19,8 @@ public static class FieldReading
 
         if (reader.TryTakeInteger(out long value))
         {
-            if (value >= min && value <= max) return value;
+            if (value >= min && value <= max)
+                return value;
             errors.Add(name, $"Must be an integer from {min} to {max}.");
             return null;
         }
@@ -33,8 +35,10 @@ public static class FieldReading
 
     public static bool? Bool(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
-        if (reader.TryTakeNull()) return null;
-        if (reader.TryTakeBool(out bool value)) return value;
+        if (reader.TryTakeNull())
+            return null;
+        if (reader.TryTakeBool(out bool value))
+            return value;
         Refuse(ref reader, errors, name, "Must be true or false.");
         return null;
     }
@@ -44,26 +48,31 @@ public static class FieldReading
     /// </summary>
     public static ReadOnlySpan<byte> String(scoped ref ValueReader reader, RequestErrors errors, string? name, int maxBytes)
     {
-        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return default;
-        if (CheckLength(text, maxBytes) is not { } error) return text;
+        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text))
+            return default;
+        if (CheckLength(text, maxBytes) is not { } error)
+            return text;
         errors.Add(name, error);
         return default;
     }
 
     /// <summary>Returns an error message unless the text has 1 to <paramref name="maxBytes"/> bytes.</summary>
-    public static string? CheckLength(ReadOnlySpan<byte> text, int maxBytes) => text.Length switch
-    {
-        0 => "Must not be empty.",
-        int length when length > maxBytes => $"Must be at most {maxBytes} bytes of UTF-8, but is {length}.",
-        _ => null,
-    };
+    public static string? CheckLength(ReadOnlySpan<byte> text, int maxBytes) =>
+        text.Length switch
+        {
+            0 => "Must not be empty.",
+            int length when length > maxBytes => $"Must be at most {maxBytes} bytes of UTF-8, but is {length}.",
+            _ => null,
+        };
 
     /// <summary>Reads a string of any length. Returns false if the value is null or invalid.</summary>
     public static bool TryTakeText(scoped ref ValueReader reader, RequestErrors errors, string? name, out ReadOnlySpan<byte> text)
     {
         text = default;
-        if (reader.TryTakeNull()) return false;
-        if (reader.TryTakeString(out text)) return true;
+        if (reader.TryTakeNull())
+            return false;
+        if (reader.TryTakeString(out text))
+            return true;
         Refuse(ref reader, errors, name, reader.Kind == ValueKind.String ? "Must be valid UTF-8." : "Must be a string.");
         return false;
     }
@@ -71,8 +80,10 @@ public static class FieldReading
     /// <summary>Reads an RFC 3339 time with any offset and returns it in Unix milliseconds.</summary>
     public static long? Time(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
-        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return null;
-        if (CheckTime(text, out long? unixMs) is { } error) errors.Add(name, error);
+        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text))
+            return null;
+        if (CheckTime(text, out long? unixMs) is { } error)
+            errors.Add(name, error);
         return unixMs;
     }
 
@@ -87,9 +98,11 @@ public static class FieldReading
     /// <summary>Reads one of the given words and returns its index, or null if the value is null or invalid.</summary>
     public static int? Choice(scoped ref ValueReader reader, RequestErrors errors, string? name, Fields words)
     {
-        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text)) return null;
+        if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text))
+            return null;
         int choice = words.Find(text);
-        if (choice >= 0) return choice;
+        if (choice >= 0)
+            return choice;
         errors.Add(name, $"Must be one of {words}.");
         return null;
     }
@@ -104,7 +117,8 @@ public static class FieldReading
     /// <summary>Rejects a field that the API defines but this version does not implement.</summary>
     public static void NotImplemented(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
-        if (reader.TryTakeNull()) return;
+        if (reader.TryTakeNull())
+            return;
         errors.Add(ProblemCode.NotImplemented, name, $"\"{name}\" is not available yet in this version.");
         reader.Skip();
     }

@@ -39,10 +39,12 @@ public sealed class Fields
     /// <summary>Returns the index of a name, or -1 if it is unknown.</summary>
     public int Find(ReadOnlySpan<byte> name)
     {
-        if (name.Length > MaxLength) return -1;
+        if (name.Length > MaxLength)
+            return -1;
         foreach (int i in _byLength[name.Length])
         {
-            if (name.SequenceEqual(_utf8[i])) return i;
+            if (name.SequenceEqual(_utf8[i]))
+                return i;
         }
 
         return -1;
@@ -61,11 +63,14 @@ public sealed class Fields
     {
         bool isObject = reader.TryOpenObject(out int left);
         members = new ObjectMembers(this, errors, isNested: name is not null, left);
-        if (!isObject) FieldReading.Refuse(ref reader, errors, name, $"Must be an object; {Hint}.");
-        else if (name is not null) errors.Enter(name);
+        if (!isObject)
+            FieldReading.Refuse(ref reader, errors, name, $"Must be an object; {Hint}.");
+        else if (name is not null)
+            errors.Enter(name);
         return isObject;
     }
 
     /// <summary>Returns a name for an error message, truncated if it is long.</summary>
-    public static string ForDisplay(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(TextRules.Truncate(name, MaxDisplayBytes));
+    public static string ForDisplay(ReadOnlySpan<byte> name) =>
+        Encoding.UTF8.GetString(TextRules.Truncate(name, MaxDisplayBytes));
 }

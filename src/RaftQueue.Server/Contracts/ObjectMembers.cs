@@ -31,12 +31,18 @@ public struct ObjectMembers(Fields fields, RequestErrors errors, bool isNested, 
                 return true;
             }
 
-            if (errors.IsFull) errors.Add("");
-            else errors.Add(Fields.ForDisplay(utf8), field >= 0 ? "Duplicate field." : $"{fields.UnknownFieldMessage}; {fields.Hint}.");
+            if (errors.IsFull)
+                errors.Add("");
+            else
+                errors.Add(
+                    Fields.ForDisplay(utf8),
+                    field >= 0 ? "Duplicate field." : $"{fields.UnknownFieldMessage}; {fields.Hint}."
+                );
             reader.Skip();
         }
 
-        if (isNested) errors.Leave();
+        if (isNested)
+            errors.Leave();
         name = "";
         return false;
     }

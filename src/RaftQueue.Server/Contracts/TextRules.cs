@@ -29,7 +29,8 @@ public static class TextRules
         while (true)
         {
             int step = json[position..].IndexOf((byte)'\\');
-            if (step < 0) return -1;
+            if (step < 0)
+                return -1;
             position += step;
             int unit = CodeUnitAt(json, position);
             if (unit is < 0xd800 or > 0xdfff)
@@ -39,7 +40,8 @@ public static class TextRules
             }
 
             bool paired = unit < 0xdc00 && CodeUnitAt(json, position + 6) is >= 0xdc00 and <= 0xdfff;
-            if (!paired) return position;
+            if (!paired)
+                return position;
             position += 12;
         }
     }
@@ -47,9 +49,11 @@ public static class TextRules
     /// <summary>Truncates UTF-8 text to at most <paramref name="maxBytes"/> at a character boundary.</summary>
     public static ReadOnlySpan<byte> Truncate(ReadOnlySpan<byte> utf8, int maxBytes)
     {
-        if (utf8.Length <= maxBytes) return utf8;
+        if (utf8.Length <= maxBytes)
+            return utf8;
         int length = maxBytes;
-        while (length > 0 && (utf8[length] & 0xc0) == 0x80) length--;
+        while (length > 0 && (utf8[length] & 0xc0) == 0x80)
+            length--;
         return utf8[..length];
     }
 
@@ -59,7 +63,8 @@ public static class TextRules
         int count = 0;
         foreach (byte unit in utf8)
         {
-            if ((unit & 0xc0) != 0x80) count++;
+            if ((unit & 0xc0) != 0x80)
+                count++;
         }
 
         return count;
@@ -68,8 +73,14 @@ public static class TextRules
     /// <summary>Returns the value of the <c>\uXXXX</c> escape at <paramref name="position"/>, or -1 if there is none.</summary>
     private static int CodeUnitAt(ReadOnlySpan<byte> json, int position)
     {
-        if (position + 6 > json.Length || json[position] != '\\' || json[position + 1] != 'u') return -1;
-        return int.TryParse(json.Slice(position + 2, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out int unit)
+        if (position + 6 > json.Length || json[position] != '\\' || json[position + 1] != 'u')
+            return -1;
+        return int.TryParse(
+            json.Slice(position + 2, 4),
+            NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture,
+            out int unit
+        )
             ? unit
             : -1;
     }
@@ -79,7 +90,8 @@ public static class TextRules
         int position = 0;
         while (position < bytes.Length)
         {
-            if (System.Text.Rune.DecodeFromUtf8(bytes[position..], out _, out int size) != System.Buffers.OperationStatus.Done) break;
+            if (System.Text.Rune.DecodeFromUtf8(bytes[position..], out _, out int size) != System.Buffers.OperationStatus.Done)
+                break;
             position += size;
         }
 

@@ -30,7 +30,8 @@ public ref struct ValueReader
         if (_isPack)
         {
             _pack = new MessagePackReader(body);
-            if (body.IsEmpty) throw new MalformedBodyException("is empty");
+            if (body.IsEmpty)
+                throw new MalformedBodyException("is empty");
             return;
         }
 
@@ -41,7 +42,10 @@ public ref struct ValueReader
     public readonly BodyFormat Format => _isPack ? BodyFormat.MessagePack : BodyFormat.Json;
 
     /// <summary>The type of the current value.</summary>
-    public readonly ValueKind Kind => !_isPack ? JsonKind(_json.TokenType) : IsUndefined ? ValueKind.Null : PackKind(_pack.NextType);
+    public readonly ValueKind Kind =>
+        !_isPack ? JsonKind(_json.TokenType)
+        : IsUndefined ? ValueKind.Null
+        : PackKind(_pack.NextType);
 
     /// <summary>
     /// Whether the current value is the extension that msgpackr uses for JavaScript's <c>undefined</c>, for example as the result
@@ -54,7 +58,8 @@ public ref struct ValueReader
     {
         if (_isPack)
         {
-            if (!_pack.IsAtEnd) throw new MalformedBodyException($"has {_pack.Remaining} trailing bytes");
+            if (!_pack.IsAtEnd)
+                throw new MalformedBodyException($"has {_pack.Remaining} trailing bytes");
         }
         else if (_json.Read())
         {
@@ -66,7 +71,8 @@ public ref struct ValueReader
     public bool TryOpenObject(out int membersLeft)
     {
         membersLeft = -1;
-        if (_isPack) return _pack.TryReadMapHeader(out membersLeft);
+        if (_isPack)
+            return _pack.TryReadMapHeader(out membersLeft);
         return _json.TokenType == JsonTokenType.StartObject;
     }
 
@@ -76,14 +82,18 @@ public ref struct ValueReader
         name = default;
         if (_isPack)
         {
-            if (membersLeft-- == 0) return false;
-            if (!_pack.TryReadString(out name)) throw Malformed("has a map key that is not a string");
-            if (!Utf8.IsValid(name)) throw Malformed("has a map key that is not valid UTF-8");
+            if (membersLeft-- == 0)
+                return false;
+            if (!_pack.TryReadString(out name))
+                throw Malformed("has a map key that is not a string");
+            if (!Utf8.IsValid(name))
+                throw Malformed("has a map key that is not valid UTF-8");
             return true;
         }
 
         _json.Read();
-        if (_json.TokenType == JsonTokenType.EndObject) return false;
+        if (_json.TokenType == JsonTokenType.EndObject)
+            return false;
         name = _json.ValueIsEscaped ? Unescaped() : _json.ValueSpan;
         _json.Read();
         return true;
@@ -93,14 +103,16 @@ public ref struct ValueReader
     public bool TryOpenArray(out int itemsLeft)
     {
         itemsLeft = -1;
-        if (_isPack) return _pack.TryReadArrayHeader(out itemsLeft);
+        if (_isPack)
+            return _pack.TryReadArrayHeader(out itemsLeft);
         return _json.TokenType == JsonTokenType.StartArray;
     }
 
     /// <summary>Advances to the next item. Returns false after the last one.</summary>
     public bool NextItem(ref int itemsLeft)
     {
-        if (_isPack) return itemsLeft-- != 0;
+        if (_isPack)
+            return itemsLeft-- != 0;
         _json.Read();
         return _json.TokenType != JsonTokenType.EndArray;
     }
@@ -108,13 +120,15 @@ public ref struct ValueReader
     /// <summary>Consumes the current value if it is null.</summary>
     public bool TryTakeNull()
     {
-        if (!_isPack) return _json.TokenType == JsonTokenType.Null;
+        if (!_isPack)
+            return _json.TokenType == JsonTokenType.Null;
         return IsUndefined ? _pack.TrySkip() : _pack.TryReadNil();
     }
 
     public bool TryTakeBool(out bool value)
     {
-        if (_isPack) return _pack.TryReadBool(out value);
+        if (_isPack)
+            return _pack.TryReadBool(out value);
         value = _json.TokenType == JsonTokenType.True;
         return value || _json.TokenType == JsonTokenType.False;
     }
@@ -124,7 +138,8 @@ public ref struct ValueReader
     /// </summary>
     public bool TryTakeInteger(out long value)
     {
-        if (_isPack) return _pack.TryReadInt64(out value) || TryTakeLongFloat(out value);
+        if (_isPack)
+            return _pack.TryReadInt64(out value) || TryTakeLongFloat(out value);
         value = 0;
         return _json.TokenType == JsonTokenType.Number && _json.TryGetInt64(out value);
     }
@@ -133,9 +148,13 @@ public ref struct ValueReader
     private bool TryTakeLongFloat(out long value)
     {
         MessagePackReader before = _pack;
-        bool isTaken = _pack.TryReadDouble(out double number) && double.IsInteger(number) && Math.Abs(number) is > int.MaxValue and <= MaxExactInteger;
+        bool isTaken =
+            _pack.TryReadDouble(out double number)
+            && double.IsInteger(number)
+            && Math.Abs(number) is > int.MaxValue and <= MaxExactInteger;
         value = isTaken ? (long)number : 0;
-        if (!isTaken) _pack = before;
+        if (!isTaken)
+            _pack = before;
         return isTaken;
     }
 
@@ -143,7 +162,8 @@ public ref struct ValueReader
     {
         if (_isPack)
         {
-            if (_pack.TryReadDouble(out value)) return true;
+            if (_pack.TryReadDouble(out value))
+                return true;
             bool isInteger = _pack.TryReadInt64(out long integer);
             value = integer;
             return isInteger;
@@ -160,13 +180,16 @@ public ref struct ValueReader
         if (_isPack)
         {
             MessagePackReader before = _pack;
-            if (!_pack.TryReadString(out utf8)) return false;
-            if (Utf8.IsValid(utf8)) return true;
+            if (!_pack.TryReadString(out utf8))
+                return false;
+            if (Utf8.IsValid(utf8))
+                return true;
             _pack = before;
             return false;
         }
 
-        if (_json.TokenType != JsonTokenType.String) return false;
+        if (_json.TokenType != JsonTokenType.String)
+            return false;
         utf8 = _json.ValueIsEscaped ? Unescaped() : _json.ValueSpan;
         return true;
     }
@@ -185,7 +208,8 @@ public ref struct ValueReader
     public bool TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error)
     {
         error = null;
-        if (_isPack) return TryTakePackedJson(out text, out error);
+        if (_isPack)
+            return TryTakePackedJson(out text, out error);
         int start = (int)_json.TokenStartIndex;
         Utf8JsonReader before = _json;
         if (SkipAndCountLevels() > RequestLimits.MaxDepth)
@@ -212,19 +236,23 @@ public ref struct ValueReader
     /// <summary>Skips the current value.</summary>
     public void Skip()
     {
-        if (!_isPack) _json.Skip();
-        else if (!_pack.TrySkip()) throw Malformed("is truncated or nested too deeply");
+        if (!_isPack)
+            _json.Skip();
+        else if (!_pack.TrySkip())
+            throw Malformed("is truncated or nested too deeply");
     }
 
     /// <summary>Skips the current value and returns its nesting depth, which is 0 for a scalar.</summary>
     private int SkipAndCountLevels()
     {
-        if (_json.TokenType is not (JsonTokenType.StartArray or JsonTokenType.StartObject)) return 0;
+        if (_json.TokenType is not (JsonTokenType.StartArray or JsonTokenType.StartObject))
+            return 0;
         int top = _json.CurrentDepth;
         int levels = 1;
         while (_json.Read() && _json.CurrentDepth > top)
         {
-            if (_json.TokenType is JsonTokenType.StartArray or JsonTokenType.StartObject) levels = Math.Max(levels, _json.CurrentDepth - top + 1);
+            if (_json.TokenType is JsonTokenType.StartArray or JsonTokenType.StartObject)
+                levels = Math.Max(levels, _json.CurrentDepth - top + 1);
         }
 
         return levels;
@@ -234,9 +262,11 @@ public ref struct ValueReader
     {
         error = "must be a str that contains JSON text";
         MessagePackReader before = _pack;
-        if (!_pack.TryReadString(out text)) return false;
+        if (!_pack.TryReadString(out text))
+            return false;
         error = TextRules.Check(text, out _) ?? BodyParsing.SyntaxError(text);
-        if (error is null) return true;
+        if (error is null)
+            return true;
         _pack = before;
         return false;
     }
@@ -251,26 +281,28 @@ public ref struct ValueReader
     private readonly MalformedBodyException Malformed(string what) =>
         new($"{what}, at byte {_pack.Position.ToString(CultureInfo.InvariantCulture)}");
 
-    private static ValueKind JsonKind(JsonTokenType token) => token switch
-    {
-        JsonTokenType.Null => ValueKind.Null,
-        JsonTokenType.True or JsonTokenType.False => ValueKind.Bool,
-        JsonTokenType.Number => ValueKind.Number,
-        JsonTokenType.String => ValueKind.String,
-        JsonTokenType.StartArray => ValueKind.Array,
-        JsonTokenType.StartObject => ValueKind.Object,
-        _ => ValueKind.Other,
-    };
+    private static ValueKind JsonKind(JsonTokenType token) =>
+        token switch
+        {
+            JsonTokenType.Null => ValueKind.Null,
+            JsonTokenType.True or JsonTokenType.False => ValueKind.Bool,
+            JsonTokenType.Number => ValueKind.Number,
+            JsonTokenType.String => ValueKind.String,
+            JsonTokenType.StartArray => ValueKind.Array,
+            JsonTokenType.StartObject => ValueKind.Object,
+            _ => ValueKind.Other,
+        };
 
-    private static ValueKind PackKind(MessagePackType type) => type switch
-    {
-        MessagePackType.Nil => ValueKind.Null,
-        MessagePackType.Bool => ValueKind.Bool,
-        MessagePackType.Integer or MessagePackType.Float => ValueKind.Number,
-        MessagePackType.String => ValueKind.String,
-        MessagePackType.Binary => ValueKind.Binary,
-        MessagePackType.Array => ValueKind.Array,
-        MessagePackType.Map => ValueKind.Object,
-        _ => ValueKind.Other,
-    };
+    private static ValueKind PackKind(MessagePackType type) =>
+        type switch
+        {
+            MessagePackType.Nil => ValueKind.Null,
+            MessagePackType.Bool => ValueKind.Bool,
+            MessagePackType.Integer or MessagePackType.Float => ValueKind.Number,
+            MessagePackType.String => ValueKind.String,
+            MessagePackType.Binary => ValueKind.Binary,
+            MessagePackType.Array => ValueKind.Array,
+            MessagePackType.Map => ValueKind.Object,
+            _ => ValueKind.Other,
+        };
 }

@@ -16,11 +16,16 @@ internal static class BackupEndpoints
     private const long RetryMs = 5_000;
 
     private static readonly Problem NoCheckpoint = new(
-        ProblemCode.OutcomeUnknown, "A node did not write a checkpoint in time. Its disk may be full or its state in doubt. See GET /v1/cluster on each node for details.");
+        ProblemCode.OutcomeUnknown,
+        "A node did not write a checkpoint in time. Its disk may be full or its state in doubt. "
+            + "See GET /v1/cluster on each node for details."
+    );
 
     private static readonly Problem NoBackup = new(
         ProblemCode.Overloaded,
-        "This node cannot provide a checkpoint: it is stopping, its disk is full or slow, or its state is in doubt. Try another node.");
+        "This node cannot provide a checkpoint: it is stopping, its disk is full or slow, or its state is in doubt. "
+            + "Try another node."
+    );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -31,15 +36,18 @@ internal static class BackupEndpoints
     private static async Task<Problem?> CheckpointAsync(RequestContext context)
     {
         Problem? error = await context.ReceiveNoFieldsAsync().ConfigureAwait(false) ?? context.TryReadKey(out _);
-        if (error is not null) return error;
+        if (error is not null)
+            return error;
         context.ReleaseScratch();
-        if (await TakeCheckpointsAsync(context).ConfigureAwait(false) is { } problem) return problem;
+        if (await TakeCheckpointsAsync(context).ConfigureAwait(false) is { } problem)
+            return problem;
         return await context.WriteAsync(StatusCodes.Status200OK, new { }).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> BackUpAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } error) return error;
+        if (context.RefuseQuery() is { } error)
+            return error;
         HttpResponse response = context.Http.Response;
         void SetHeaders()
         {
@@ -54,17 +62,23 @@ internal static class BackupEndpoints
         }
 
         // If the node stops or cannot continue, it aborts the connection, and the partial backup lacks its end marker.
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
+            context.Http.RequestAborted,
+            context.Server.Stopping
+        );
         try
         {
-            NotAppliedReason failure = await context.Node.WriteBackupAsync(
-                response.Body,
-                positions =>
-                {
-                    context.SetIndexes(positions);
-                    SetHeaders();
-                },
-                cancellation.Token).ConfigureAwait(false);
+            NotAppliedReason failure = await context
+                .Node.WriteBackupAsync(
+                    response.Body,
+                    positions =>
+                    {
+                        context.SetIndexes(positions);
+                        SetHeaders();
+                    },
+                    cancellation.Token
+                )
+                .ConfigureAwait(false);
             return failure switch
             {
                 NotAppliedReason.None => null,
@@ -74,7 +88,8 @@ internal static class BackupEndpoints
         }
         catch (OperationCanceledException) when (!context.Http.RequestAborted.IsCancellationRequested)
         {
-            if (!response.HasStarted) return NoBackup;
+            if (!response.HasStarted)
+                return NoBackup;
             context.Http.Abort();
             return null;
         }
@@ -96,7 +111,8 @@ internal static class BackupEndpoints
             {
                 var shard = new ShardId((ushort)i);
                 CommandOutcome requested = await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
-                if (Outcomes.Undecided(requested) is { } problem) return problem;
+                if (Outcomes.Undecided(requested) is { } problem)
+                    return problem;
                 positions[i] = (shard, requested.Index);
             }
 
@@ -106,7 +122,8 @@ internal static class BackupEndpoints
                 for (long waited = PollMs; !await IsWrittenAsync().ConfigureAwait(false); waited += PollMs)
                 {
                     await Task.Delay(TimeSpan.FromMilliseconds(PollMs), timeout.Token).ConfigureAwait(false);
-                    if (waited % RetryMs == 0) await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                    if (waited % RetryMs == 0)
+                        await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
                 }
             }
         }

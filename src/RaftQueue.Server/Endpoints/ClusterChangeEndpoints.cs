@@ -24,81 +24,136 @@ internal static class ClusterChangeEndpoints
 
     private static async Task<Problem?> LeadAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+            return receiveError;
         var request = new LeaderRequest(context.Scratch, context.Server.Shards);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
         context.ReleaseScratch();
         IReadOnlyList<ShardId> shards = request.Shard is { } one ? [one] : context.Node.Shards;
         var change = new ClusterChange(ClusterChangeKind.Lead, request.To);
-        if (await ChangeAsync(context, shards, change).ConfigureAwait(false) is { } refused) return refused;
+        if (await ChangeAsync(context, shards, change).ConfigureAwait(false) is { } refused)
+            return refused;
         var led = new { shards = shards.Select(shard => new { id = shard.Value, leader = request.To.Value }) };
         return await context.WriteAsync(StatusCodes.Status200OK, led).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> AddAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+            return receiveError;
         var request = new MemberRequest(context.Scratch);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
         context.ReleaseScratch();
         var change = new ClusterChange(ClusterChangeKind.Add, request.Id) { Peer = request.Peer, Http = request.Http };
-        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused) return refused;
-        return await context.WriteAsync(StatusCodes.Status202Accepted, new { id = request.Id.Value, peer = request.Peer, http = request.Http }).ConfigureAwait(false);
+        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused)
+            return refused;
+        return await context
+            .WriteAsync(
+                StatusCodes.Status202Accepted,
+                new
+                {
+                    id = request.Id.Value,
+                    peer = request.Peer,
+                    http = request.Http,
+                }
+            )
+            .ConfigureAwait(false);
     }
 
     private static async Task<Problem?> RemoveAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown) return unknown;
+        if (context.RefuseQuery() is { } unknown)
+            return unknown;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
-        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1) return NotAMember(context, text);
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1)
+            return NotAMember(context, text);
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
-        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused) return refused;
+        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused)
+            return refused;
         return await context.WriteAsync(StatusCodes.Status202Accepted, new { id }).ConfigureAwait(false);
     }
 
     /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>
     private static async Task<Problem?> ChangeAsync(RequestContext context, IReadOnlyList<ShardId> shards, ClusterChange change)
     {
-        ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change))).ConfigureAwait(false);
+        ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change)))
+            .ConfigureAwait(false);
         // An earlier removal may have succeeded in only some shards.
         bool completesEarlierRemoval = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);
-        ClusterChangeResult worst = results.Where(result => !completesEarlierRemoval || result != ClusterChangeResult.NotAMember).Max();
+        ClusterChangeResult worst = results
+            .Where(result => !completesEarlierRemoval || result != ClusterChangeResult.NotAMember)
+            .Max();
         Problem? refused = Refusal(context, change, worst);
         bool hasBegun = Array.Exists(results, result => result is ClusterChangeResult.Done or ClusterChangeResult.InProgress);
-        if (refused is null || !hasBegun || worst == ClusterChangeResult.InProgress) return refused;
+        if (refused is null || !hasBegun || worst == ClusterChangeResult.InProgress)
+            return refused;
         string open = string.Join(", ", shards.Where((_, i) => results[i] == worst).Select(shard => shard.Value));
-        return new Problem(ProblemCode.OutcomeUnknown, $"Some shards have changed, but shard {open} has not: {refused.Detail} Then repeat the request, which is safe.");
+        return new Problem(
+            ProblemCode.OutcomeUnknown,
+            $"Some shards have changed, but shard {open} has not: {refused.Detail} Then repeat the request, which is safe."
+        );
     }
 
-    private static Problem? Refusal(RequestContext context, ClusterChange change, ClusterChangeResult result) => result switch
-    {
-        ClusterChangeResult.Done => null,
-        ClusterChangeResult.InProgress => new Problem(
-            ProblemCode.OutcomeUnknown, "The cluster started the change but did not finish it in time. Check /v1/cluster or repeat the request, which is safe."),
-        ClusterChangeResult.NotAMember when change.Kind == ClusterChangeKind.Lead => Problem.Invalid("/to", NotAMember(context, $"{change.Node}").Detail),
-        ClusterChangeResult.NotAMember => NotAMember(context, $"{change.Node}"),
-        ClusterChangeResult.IsLearner => WrongState($"Node {change.Node} is a learner and cannot be the leader. It becomes a voter when it has caught up."),
-        ClusterChangeResult.CannotLead => WrongState(
-            $"Node {change.Node} cannot become the leader now: it is unresponsive, is lagging or has a full disk. The leader is unchanged."),
-        ClusterChangeResult.IsTaken => WrongState(
-            $"A member with the id {change.Node} or the peer address {change.Peer} already exists. Use an id that no node has had, and remove the existing member if it is permanently gone."),
-        ClusterChangeResult.TooMany => WrongState($"The cluster already has the maximum of {NodeOptions.MaxMembers} members."),
-        ClusterChangeResult.LastVoter => WrongState($"Node {change.Node} is the only voter. Add another node first, or stop this one to shut down the cluster."),
-        ClusterChangeResult.NoMajority => WrongState(
-            $"Removing node {change.Node} would leave no reachable majority{Silent(context, change.Node)}. First restart or remove the nodes that are down, or add a node."),
-        _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
-    };
+    private static Problem? Refusal(RequestContext context, ClusterChange change, ClusterChangeResult result) =>
+        result switch
+        {
+            ClusterChangeResult.Done => null,
+            ClusterChangeResult.InProgress => new Problem(
+                ProblemCode.OutcomeUnknown,
+                "The cluster started the change but did not finish it in time. "
+                    + "Check /v1/cluster or repeat the request, which is safe."
+            ),
+            ClusterChangeResult.NotAMember when change.Kind == ClusterChangeKind.Lead => Problem.Invalid(
+                "/to",
+                NotAMember(context, $"{change.Node}").Detail
+            ),
+            ClusterChangeResult.NotAMember => NotAMember(context, $"{change.Node}"),
+            ClusterChangeResult.IsLearner => WrongState(
+                $"Node {change.Node} is a learner and cannot be the leader. It becomes a voter when it has caught up."
+            ),
+            ClusterChangeResult.CannotLead => WrongState(
+                $"Node {change.Node} cannot become the leader now: it is unresponsive, is lagging or has a full disk. "
+                    + $"The leader is unchanged."
+            ),
+            ClusterChangeResult.IsTaken => WrongState(
+                $"A member with the id {change.Node} or the peer address {change.Peer} already exists. "
+                    + $"Use an id that no node has had, and remove the existing member if it is permanently gone."
+            ),
+            ClusterChangeResult.TooMany => WrongState(
+                $"The cluster already has the maximum of {NodeOptions.MaxMembers} members."
+            ),
+            ClusterChangeResult.LastVoter => WrongState(
+                $"Node {change.Node} is the only voter. Add another node first, or stop this one to shut down the cluster."
+            ),
+            ClusterChangeResult.NoMajority => WrongState(
+                $"Removing node {change.Node} would leave no reachable majority{Silent(context, change.Node)}. "
+                    + $"First restart or remove the nodes that are down, or add a node."
+            ),
+            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
+        };
 
     private static Problem WrongState(string detail) => new(ProblemCode.WrongState, detail);
 
-    private static Problem NotAMember(RequestContext context, string id) => new(
-        ProblemCode.NotFound, $"Node {id} is not in the cluster. The members are {string.Join(", ", Members(context).Select(member => member.Id))}.");
+    private static Problem NotAMember(RequestContext context, string id) =>
+        new(
+            ProblemCode.NotFound,
+            $"Node {id} is not in the cluster. The members are {string.Join(", ", Members(context).Select(member => member.Id))}."
+        );
 
     /// <summary>Describes the other voters that this node cannot reach, for an error message.</summary>
     private static string Silent(RequestContext context, NodeId except)
     {
-        NodeId[] silent = [.. Members(context).Where(member => member is { IsVoter: true, Reachable: false } && member.Id != except).Select(member => member.Id)];
-        return silent.Length == 0 ? "" : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "is" : "are")} unreachable";
+        NodeId[] silent =
+        [
+            .. Members(context)
+                .Where(member => member is { IsVoter: true, Reachable: false } && member.Id != except)
+                .Select(member => member.Id),
+        ];
+        return silent.Length == 0
+            ? ""
+            : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "is" : "are")} unreachable";
     }
 
     private static IReadOnlyList<MemberStatus> Members(RequestContext context) => context.Node.Status().Shards[0].Members;

@@ -25,99 +25,120 @@ internal static class ClusterEndpoints
         var query = new QueryParameters(context.Http.Request);
         long? hashAt = query.Integer("hashAt", 0, long.MaxValue);
         query.Consistency();
-        if (query.End() is { } error) return error;
+        if (query.End() is { } error)
+            return error;
         NodeStatus status = context.Node.Status();
         var hashes = new Dictionary<ushort, (LogIndex Index, ulong Hash)?>();
         foreach (ShardStatus shard in status.Shards)
         {
-            hashes[shard.Id.Value] = hashAt is not { } index ? (shard.HashIndex, shard.StateHash)
+            hashes[shard.Id.Value] =
+                hashAt is not { } index ? (shard.HashIndex, shard.StateHash)
                 : await context.Node.StateHashAtAsync(shard.Id, new LogIndex(index)).ConfigureAwait(false) is { } hash
                     ? (new LogIndex(index), hash)
-                    : null;
+                : null;
         }
 
         ServerOptions options = context.Server.Options;
         string durability = options.QuorumMemory ? "quorum-memory" : "quorum-fsync";
-        return await context.WriteAsync(StatusCodes.Status200OK, Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt)).ConfigureAwait(false);
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt))
+            .ConfigureAwait(false);
     }
 
     internal static object Describe(
-        NodeStatus status, Dictionary<ushort, (LogIndex Index, ulong Hash)?> hashes, string durability, DateTimeOffset? certificateExpiresAt = null) => new
+        NodeStatus status,
+        Dictionary<ushort, (LogIndex Index, ulong Hash)?> hashes,
+        string durability,
+        DateTimeOffset? certificateExpiresAt = null
+    ) =>
+        new
         {
             clusterId = status.ClusterId,
             nodeId = status.NodeId.Value,
             version = Version,
             durability,
-            peerCertificateExpiresAt = certificateExpiresAt is { } expiresAt ? JsonReply.Time(expiresAt.ToUnixTimeMilliseconds()) : null,
+            peerCertificateExpiresAt = certificateExpiresAt is { } expiresAt
+                ? JsonReply.Time(expiresAt.ToUnixTimeMilliseconds())
+                : null,
             diskFull = status.IsDiskFull,
             shards = status.Shards.Select(shard => Describe(shard, hashes[shard.Id.Value])),
             loops = status.Loops.Select(static loop => new { name = loop.Name, longestTurnUs = loop.LongestTurnMicroseconds }),
         };
 
-    private static object Describe(ShardStatus shard, (LogIndex Index, ulong Hash)? hash) => new
-    {
-        id = shard.Id.Value,
-        role = shard.Role,
-        term = shard.Term.Value,
-        leader = shard.Leader.IsNone ? JsonReply.Null : (object)shard.Leader.Value,
-        commitIndex = shard.CommitIndex.Value,
-        appliedIndex = shard.AppliedIndex.Value,
-        lastIndex = shard.LastIndex.Value,
-        stateHash = hash is { } known ? new { index = known.Index.Value, hash = known.Hash.ToString("x16", CultureInfo.InvariantCulture) } : null,
-        pages = Describe(shard.Pages, shard.Checkpoint),
-        idempotencyKeys = shard.IdempotencyKeys.Count,
-        maxIdempotencyKeys = shard.IdempotencyKeys.Most,
-        members = shard.Members.Select(static member => new
+    private static object Describe(ShardStatus shard, (LogIndex Index, ulong Hash)? hash) =>
+        new
         {
-            id = member.Id.Value,
-            http = member.Http,
-            role = member.IsVoter ? "voter" : "learner",
-            matchIndex = member.MatchIndex.Value,
-            lagMs = member.LagMs,
-            reachable = member.Reachable,
-        }),
-        transfer = shard.Transfer is not { } transfer ? null : new
-        {
-            index = transfer.Index.Value,
-            phase = transfer.Phase,
-            from = OrNull(transfer.From),
-            pagesDone = transfer.PagesDone,
-            pagesNeeded = transfer.PagesNeeded,
-            bytes = transfer.Bytes,
-        },
-        repair = shard.Repair is not { } repair ? null : new
-        {
-            phase = repair.Phase,
-            from = OrNull(repair.From),
-            pagesDone = repair.PagesDone,
-            pagesNeeded = repair.PagesNeeded,
-            bytes = repair.Bytes,
-        },
-        inDoubt = shard.IsStateUnconfirmed ? true : (bool?)null,
-        lacksLog = shard.LacksLog ? true : (bool?)null,
-    };
+            id = shard.Id.Value,
+            role = shard.Role,
+            term = shard.Term.Value,
+            leader = shard.Leader.IsNone ? JsonReply.Null : (object)shard.Leader.Value,
+            commitIndex = shard.CommitIndex.Value,
+            appliedIndex = shard.AppliedIndex.Value,
+            lastIndex = shard.LastIndex.Value,
+            stateHash = hash is { } known
+                ? new { index = known.Index.Value, hash = known.Hash.ToString("x16", CultureInfo.InvariantCulture) }
+                : null,
+            pages = Describe(shard.Pages, shard.Checkpoint),
+            idempotencyKeys = shard.IdempotencyKeys.Count,
+            maxIdempotencyKeys = shard.IdempotencyKeys.Most,
+            members = shard.Members.Select(static member => new
+            {
+                id = member.Id.Value,
+                http = member.Http,
+                role = member.IsVoter ? "voter" : "learner",
+                matchIndex = member.MatchIndex.Value,
+                lagMs = member.LagMs,
+                reachable = member.Reachable,
+            }),
+            transfer = shard.Transfer is not { } transfer
+                ? null
+                : new
+                {
+                    index = transfer.Index.Value,
+                    phase = transfer.Phase,
+                    from = OrNull(transfer.From),
+                    pagesDone = transfer.PagesDone,
+                    pagesNeeded = transfer.PagesNeeded,
+                    bytes = transfer.Bytes,
+                },
+            repair = shard.Repair is not { } repair
+                ? null
+                : new
+                {
+                    phase = repair.Phase,
+                    from = OrNull(repair.From),
+                    pagesDone = repair.PagesDone,
+                    pagesNeeded = repair.PagesNeeded,
+                    bytes = repair.Bytes,
+                },
+            inDoubt = shard.IsStateUnconfirmed ? true : (bool?)null,
+            lacksLog = shard.LacksLog ? true : (bool?)null,
+        };
 
-    private static object Describe(PageCounters pages, CheckpointStatus checkpoint) => new
-    {
-        allocated = pages.AllocatedPages,
-        resident = pages.ResidentPages,
-        changed = pages.DirtyPages,
-        coldReads = pages.ColdReads,
-        evictions = pages.Evictions,
-        evictionWrites = pages.EvictionWrites,
-        evictionWaits = pages.EvictionWaits,
-        longestEvictionUs = pages.LongestEvictionMicroseconds,
-        longestPauseUs = checkpoint.LongestPauseMicroseconds,
-        fetchedBytes = checkpoint.FetchedBytes,
-        repairedPages = checkpoint.RepairedPages,
-        checkpoint = checkpoint.Index == LogIndex.Zero ? null : new
+    private static object Describe(PageCounters pages, CheckpointStatus checkpoint) =>
+        new
         {
-            index = checkpoint.Index.Value,
-            durationMs = checkpoint.Microseconds / 1000,
-            bytes = checkpoint.Bytes,
-            fileBytes = checkpoint.FileBytes,
-        },
-    };
+            allocated = pages.AllocatedPages,
+            resident = pages.ResidentPages,
+            changed = pages.DirtyPages,
+            coldReads = pages.ColdReads,
+            evictions = pages.Evictions,
+            evictionWrites = pages.EvictionWrites,
+            evictionWaits = pages.EvictionWaits,
+            longestEvictionUs = pages.LongestEvictionMicroseconds,
+            longestPauseUs = checkpoint.LongestPauseMicroseconds,
+            fetchedBytes = checkpoint.FetchedBytes,
+            repairedPages = checkpoint.RepairedPages,
+            checkpoint = checkpoint.Index == LogIndex.Zero
+                ? null
+                : new
+                {
+                    index = checkpoint.Index.Value,
+                    durationMs = checkpoint.Microseconds / 1000,
+                    bytes = checkpoint.Bytes,
+                    fileBytes = checkpoint.FileBytes,
+                },
+        };
 
     private static int? OrNull(NodeId node) => node.IsNone ? null : node.Value;
 }

@@ -17,24 +17,35 @@ internal static class DashboardEndpoints
     private const string Prefix = "Dashboard/"; // prefix of the resource names; see the project file
 
     private const string Policy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        + "form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapPost("/v1/session", server.Handle(WorkLane.Status, static context =>
-        {
-            // A session cookie cannot be used to renew the session.
-            if (context.Server.Sessions is not null && context.Http.Request.Headers.Authorization.Count == 0) return Task.FromResult<Problem?>(RequestHandler.NoToken);
-            context.Server.Sessions?.Begin(context.Http);
-            context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
-            return Task.FromResult<Problem?>(null);
-        }));
-        foreach (string name in typeof(DashboardEndpoints).Assembly.GetManifestResourceNames().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
+            {
+                // A session cookie cannot be used to renew the session.
+                if (context.Server.Sessions is not null && context.Http.Request.Headers.Authorization.Count == 0)
+                    return Task.FromResult<Problem?>(RequestHandler.NoToken);
+                context.Server.Sessions?.Begin(context.Http);
+                context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+                return Task.FromResult<Problem?>(null);
+            }));
+        foreach (
+            string name in typeof(DashboardEndpoints)
+                .Assembly.GetManifestResourceNames()
+                .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))
+        )
         {
             string file = name[Prefix.Length..];
             string address = file == "index.html" ? "/" : $"/assets/{file}";
             var content = new Lazy<(byte[] Bytes, EntityTagHeaderValue Tag)>(() => Read(name));
-            routes.MapGetAndHead(address, server.Handle(WorkLane.Status, context => SendAsync(context.Http, TypeOf(file), content.Value))).AllowAnonymous();
+            routes
+                .MapGetAndHead(
+                    address,
+                    server.Handle(WorkLane.Status, context => SendAsync(context.Http, TypeOf(file), content.Value))
+                )
+                .AllowAnonymous();
         }
     }
 
@@ -57,13 +68,14 @@ internal static class DashboardEndpoints
         return (bytes, new EntityTagHeaderValue($"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8))}\""));
     }
 
-    private static string TypeOf(string file) => Path.GetExtension(file) switch
-    {
-        ".html" => "text/html; charset=utf-8",
-        ".js" => "text/javascript; charset=utf-8",
-        ".css" => "text/css; charset=utf-8",
-        ".svg" => "image/svg+xml",
-        ".txt" => "text/plain; charset=utf-8",
-        string other => throw new NotSupportedException($"No content type is known for {other}."),
-    };
+    private static string TypeOf(string file) =>
+        Path.GetExtension(file) switch
+        {
+            ".html" => "text/html; charset=utf-8",
+            ".js" => "text/javascript; charset=utf-8",
+            ".css" => "text/css; charset=utf-8",
+            ".svg" => "image/svg+xml",
+            ".txt" => "text/plain; charset=utf-8",
+            string other => throw new NotSupportedException($"No content type is known for {other}."),
+        };
 }

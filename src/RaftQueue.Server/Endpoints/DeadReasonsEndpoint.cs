@@ -12,7 +12,10 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>GET /v1/queues/{queue}/dead/reasons</c>, and <c>GET /v1/dead/reasons</c> for all queues.</summary>
 internal static class DeadReasonsEndpoint
 {
-    private static readonly string[] Criteria = [.. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying"))];
+    private static readonly string[] Criteria =
+    [
+        .. JobFilterReader.Names.Where(name => name is not ("queue" or "state" or "retrying")),
+    ];
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -28,26 +31,39 @@ internal static class DeadReasonsEndpoint
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         criteria.Add("state", "dead"u8);
         JobListing.ReadCriteria(query, criteria, Criteria);
-        if (query.End() is { } error) return error;
-        if (context.Http.Request.RouteValues["queue"] is string queue && criteria.Add("queue", Encoding.UTF8.GetBytes(queue)) is not null)
+        if (query.End() is { } error)
+            return error;
+        if (
+            context.Http.Request.RouteValues["queue"] is string queue
+            && criteria.Add("queue", Encoding.UTF8.GetBytes(queue)) is not null
+        )
             return Outcomes.Refused(ResultCode.QueueNotFound);
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
         context.ReleaseScratch();
         JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
-        DeadReasons? counted = await DeadReasons.CountAsync(lists, jobQuery, text, context.Http.RequestAborted).ConfigureAwait(false);
-        if (counted is null) return Outcomes.WithoutState;
-        return await context.WriteAsync(StatusCodes.Status200OK, new
-        {
-            reasons = counted.Reasons.Select(static reason => new
-            {
-                error = reason.Error.Length > 0 ? reason.Error : null,
-                reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
-                count = reason.Count,
-                lastAt = JsonReply.Time(reason.LastAtMs),
-                lastJob = $"{reason.LastJob}",
-            }),
-            others = counted.Others > 0 ? counted.Others : (long?)null,
-        }).ConfigureAwait(false);
+        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided)
+            return undecided;
+        DeadReasons? counted = await DeadReasons
+            .CountAsync(lists, jobQuery, text, context.Http.RequestAborted)
+            .ConfigureAwait(false);
+        if (counted is null)
+            return Outcomes.WithoutState;
+        return await context
+            .WriteAsync(
+                StatusCodes.Status200OK,
+                new
+                {
+                    reasons = counted.Reasons.Select(static reason => new
+                    {
+                        error = reason.Error.Length > 0 ? reason.Error : null,
+                        reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
+                        count = reason.Count,
+                        lastAt = JsonReply.Time(reason.LastAtMs),
+                        lastJob = $"{reason.LastJob}",
+                    }),
+                    others = counted.Others > 0 ? counted.Others : (long?)null,
+                }
+            )
+            .ConfigureAwait(false);
     }
 }

@@ -16,8 +16,11 @@ internal static class EndpointExtensions
     /// Maps a read-only route for GET and HEAD (RFC 9110, 9.3.2). The HTTP server omits the body of a HEAD response but keeps its
     /// length.
     /// </summary>
-    public static IEndpointConventionBuilder MapGetAndHead(this IEndpointRouteBuilder routes, string address, RequestDelegate handler) =>
-        routes.MapMethods(address, Methods, handler);
+    public static IEndpointConventionBuilder MapGetAndHead(
+        this IEndpointRouteBuilder routes,
+        string address,
+        RequestDelegate handler
+    ) => routes.MapMethods(address, Methods, handler);
 
     /// <summary>Reads a resource that is embedded in this assembly.</summary>
     public static byte[] ReadResource(string name)
@@ -35,7 +38,8 @@ internal static class EndpointExtensions
     public static Problem? MarkRead(this RequestContext context, params ReadOutcome[] reads)
     {
         int undecided = Array.FindIndex(reads, read => !read.Decided);
-        if (undecided >= 0) return Outcomes.Undecided(reads[undecided]);
+        if (undecided >= 0)
+            return Outcomes.Undecided(reads[undecided]);
         context.SetIndexes([.. reads.Select(read => (read.Shard, read.Index))]);
         return null;
     }

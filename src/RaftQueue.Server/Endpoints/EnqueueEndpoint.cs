@@ -18,33 +18,60 @@ internal static class EnqueueEndpoint
 
     public static async Task<Problem?> EnqueueAsync(RequestContext context)
     {
-        if (await context.ReceiveBodyAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
-        if (TryReadWait(context, out long waitMs) is { } queryError) return queryError;
-        if (context.TryReadQueue(out byte[] queue) is { } nameError) return nameError;
+        if (await context.ReceiveBodyAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
+        if (TryReadWait(context, out long waitMs) is { } queryError)
+            return queryError;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+            return nameError;
         ReadOnlyMemory<byte> trace = TraceParent(context.Http.Request);
         var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
 
         ShardId shard = QueueName.ShardOf(queue, context.Server.Shards);
         List<(int Job, JobId Id)> missing = [];
-        if (request.Dependencies.Count > 0 && await EnqueueRefusals.FindMissingAsync(context, request, shard, missing).ConfigureAwait(false) is { } undecided) return undecided;
+        if (
+            request.Dependencies.Count > 0
+            && await EnqueueRefusals.FindMissingAsync(context, request, shard, missing).ConfigureAwait(false) is { } undecided
+        )
+            return undecided;
         if (missing.Count > 0)
         {
             // Let the command be rejected for the missing jobs instead of rejecting the request here. It may be a retry of a
             // successful request, or its unique key may be held.
-            context.Parse(new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace, missing.Select(one => one.Id).ToHashSet()));
+            context.Parse(
+                new EnqueueRequest(
+                    context.Server.Limits,
+                    context.Scratch,
+                    queue,
+                    key,
+                    trace,
+                    missing.Select(one => one.Id).ToHashSet()
+                )
+            );
         }
 
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.
-        if (context.Node.WaitsWhenFull(shard, queue) && !context.TryRetainBody()) waitMs = 0;
-        ValueTask<CommandOutcome> sent = context.Node.EnqueueAsync(shard, queue, context.Scratch.Command.Detach(), waitMs, context.Http.RequestAborted);
+        if (context.Node.WaitsWhenFull(shard, queue) && !context.TryRetainBody())
+            waitMs = 0;
+        ValueTask<CommandOutcome> sent = context.Node.EnqueueAsync(
+            shard,
+            queue,
+            context.Scratch.Command.Detach(),
+            waitMs,
+            context.Http.RequestAborted
+        );
         context.ReleaseScratch();
         CommandOutcome outcome = await sent.ConfigureAwait(false);
-        if (Outcomes.Undecided(outcome) is { } unresolved) return unresolved;
+        if (Outcomes.Undecided(outcome) is { } unresolved)
+            return unresolved;
         context.MarkDecided(outcome);
-        return EnqueueRefusals.Of(request.IsSingle, outcome, missing) ?? await WriteAsync(context, request.IsSingle, outcome).ConfigureAwait(false);
+        return EnqueueRefusals.Of(request.IsSingle, outcome, missing)
+            ?? await WriteAsync(context, request.IsSingle, outcome).ConfigureAwait(false);
     }
 
     /// <summary>Writes the result of an enqueue, which for a single job is the job itself.</summary>
@@ -56,14 +83,20 @@ internal static class EnqueueEndpoint
             reply.Start(context.ReplyFormat);
             JobId id = default;
             bool created = false;
-            bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-                && (isSingle
-                    ? JobReplies.TryWriteSingle(reply, outcome.Shard, ref result.Body, out id, out created)
-                    : JobReplies.TryWriteBatch(reply, outcome.Shard, ref result.Body, out created));
+            bool isRead =
+                CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+                && (
+                    isSingle
+                        ? JobReplies.TryWriteSingle(reply, outcome.Shard, ref result.Body, out id, out created)
+                        : JobReplies.TryWriteBatch(reply, outcome.Shard, ref result.Body, out created)
+                );
             Invariant.That(isRead, "the result of an enqueue can be read");
             reply.Finish();
-            if (isSingle && created) context.Http.Response.Headers.Location = $"/v1/jobs/{id}";
-            await ReplySender.SendAsync(context.Http.Response, created ? StatusCodes.Status201Created : StatusCodes.Status200OK, reply).ConfigureAwait(false);
+            if (isSingle && created)
+                context.Http.Response.Headers.Location = $"/v1/jobs/{id}";
+            await ReplySender
+                .SendAsync(context.Http.Response, created ? StatusCodes.Status201Created : StatusCodes.Status200OK, reply)
+                .ConfigureAwait(false);
             return null;
         }
         finally
@@ -75,7 +108,8 @@ internal static class EnqueueEndpoint
     private static Problem? TryReadWait(RequestContext context, out long waitMs)
     {
         waitMs = Math.Min(DefaultWaitMs, context.Server.Limits.WaitMs);
-        if (!context.Http.Request.QueryString.HasValue) return null;
+        if (!context.Http.Request.QueryString.HasValue)
+            return null;
         var query = new QueryParameters(context.Http.Request);
         waitMs = query.Integer("waitMs", 0, context.Server.Limits.WaitMs) ?? waitMs;
         return query.End();
@@ -85,7 +119,8 @@ internal static class EnqueueEndpoint
     private static ReadOnlyMemory<byte> TraceParent(HttpRequest request)
     {
         string? text = request.Headers.TraceParent;
-        if (text is not { Length: TraceParentLength } || text[2] != '-' || text[35] != '-' || text[52] != '-') return default;
+        if (text is not { Length: TraceParentLength } || text[2] != '-' || text[35] != '-' || text[52] != '-')
+            return default;
         return text.All(c => c is '-' or (>= '0' and <= '9') or (>= 'a' and <= 'f')) ? Encoding.ASCII.GetBytes(text) : default;
     }
 }

@@ -16,13 +16,18 @@ internal static class EnqueueRefusals
     /// that do not exist to <paramref name="missing"/>, with the index of their dependent. Returns null unless a shard did not
     /// respond.
     /// </summary>
-    public static async Task<Problem?> FindMissingAsync(RequestContext context, EnqueueRequest request, ShardId shard, List<(int Job, JobId Id)> missing)
+    public static async Task<Problem?> FindMissingAsync(
+        RequestContext context,
+        EnqueueRequest request,
+        ShardId shard,
+        List<(int Job, JobId Id)> missing
+    )
     {
         (int Job, JobId Id)[] others =
         [
             .. from one in request.Dependencies
-               where one.On.Slot != 0 && one.On.Shard != shard.Value
-               select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
+            where one.On.Slot != 0 && one.On.Shard != shard.Value
+            select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
         ];
         var ids = new HashSet<JobId>();
         // Regardless of the hold's outcome, the enqueue itself has not been submitted.
@@ -35,15 +40,25 @@ internal static class EnqueueRefusals
     /// <summary>Returns the problem for an applied command, or null if it was not rejected.</summary>
     public static Problem? Of(bool isSingle, CommandOutcome outcome, List<(int Job, JobId Id)> missing)
     {
-        if (outcome.Code is not (ResultCode.UniqueConflict or ResultCode.JobNotFound)) return Outcomes.Refused(outcome.Code);
+        if (outcome.Code is not (ResultCode.UniqueConflict or ResultCode.JobNotFound))
+            return Outcomes.Refused(outcome.Code);
         var jobs = new List<(int Job, JobId? Other)>();
-        if (CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Body.TryReadArrayHeader(out int count))
+        if (
+            CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+            && result.Body.TryReadArrayHeader(out int count)
+        )
         {
             for (int i = 0; i < count && RejectionRow.TryRead(ref result.Body, out RejectionRow row); i++)
             {
-                JobId? other = row is { HolderSequence: { } sequence, HolderSlot: { } slot } ? new JobId(sequence, outcome.Shard, slot) : null;
-                int elsewhere = row.HolderSequence == DependencyParser.NoJob.Sequence ? missing.FindIndex(one => one.Job == row.JobIndex) : -1;
-                if (elsewhere >= 0) other = missing[elsewhere].Id;
+                JobId? other = row is { HolderSequence: { } sequence, HolderSlot: { } slot }
+                    ? new JobId(sequence, outcome.Shard, slot)
+                    : null;
+                int elsewhere =
+                    row.HolderSequence == DependencyParser.NoJob.Sequence
+                        ? missing.FindIndex(one => one.Job == row.JobIndex)
+                        : -1;
+                if (elsewhere >= 0)
+                    other = missing[elsewhere].Id;
                 jobs.Add((row.JobIndex, other));
             }
         }
@@ -58,12 +73,16 @@ internal static class EnqueueRefusals
         RequestError[] errors =
         [
             .. from one in jobs.Take(RequestLimits.MaxErrors)
-               let pointer = isSingle ? $"/{field}" : string.Create(CultureInfo.InvariantCulture, $"/jobs/{one.Job}/{field}")
-               let detail = isMissing ? $"Job {one.Other} does not exist or is no longer retained."
-                   : one.Other is null ? "An earlier job in this batch holds the key."
-                   : $"Job {one.Other} holds the key."
-               select new RequestError(pointer, detail, one.Other?.ToString()),
+            let pointer = isSingle ? $"/{field}" : string.Create(CultureInfo.InvariantCulture, $"/jobs/{one.Job}/{field}")
+            let detail = isMissing ? $"Job {one.Other} does not exist or is no longer retained."
+            : one.Other is null ? "An earlier job in this batch holds the key."
+            : $"Job {one.Other} holds the key."
+            select new RequestError(pointer, detail, one.Other?.ToString()),
         ];
-        return Outcomes.Refused(code)! with { Errors = errors, JobId = errors.FirstOrDefault(error => error.JobId is not null)?.JobId };
+        return Outcomes.Refused(code)! with
+        {
+            Errors = errors,
+            JobId = errors.FirstOrDefault(error => error.JobId is not null)?.JobId,
+        };
     }
 }

@@ -26,26 +26,35 @@ internal static class EventEndpoint
     {
         var query = new QueryParameters(context.Http.Request);
         byte[] queue = Encoding.UTF8.GetBytes(query.Text("queue") ?? "");
-        if (query.End() is { } unknown) return unknown;
-        if (queue.Length > 0 && !QueueName.IsValid(queue)) return Problem.Invalid($"{LeaseRequest.NameRule}.");
+        if (query.End() is { } unknown)
+            return unknown;
+        if (queue.Length > 0 && !QueueName.IsValid(queue))
+            return Problem.Invalid($"{LeaseRequest.NameRule}.");
         var feed = new EventFeed(context.Node, queue);
         string last = context.Http.Request.Headers["Last-Event-ID"].ToString();
-        if (last.Length > 0 && !feed.TryResumeFrom(last)) return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");
+        if (last.Length > 0 && !feed.TryResumeFrom(last))
+            return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");
 
         HttpResponse response = context.Http.Response;
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
         response.Headers["X-Accel-Buffering"] = "no"; // disables response buffering in proxies
         await feed.StartAsync().ConfigureAwait(false);
-        await response.BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{PositionMarker(feed)}")).ConfigureAwait(false);
-        if (!HttpMethods.IsHead(context.Http.Request.Method)) await SendAsync(context, feed).ConfigureAwait(false);
+        await response
+            .BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{PositionMarker(feed)}"))
+            .ConfigureAwait(false);
+        if (!HttpMethods.IsHead(context.Http.Request.Method))
+            await SendAsync(context, feed).ConfigureAwait(false);
         return null;
     }
 
     /// <summary>Streams events until the client disconnects or the node stops.</summary>
     private static async Task SendAsync(RequestContext context, EventFeed feed)
     {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
+            context.Http.RequestAborted,
+            context.Server.Stopping
+        );
         using var text = new PooledBuffer();
         using var json = new ReplyWriter();
         var events = new List<(JobEvent? Event, string Position)>();
@@ -56,12 +65,14 @@ internal static class EventEndpoint
             bool hasMore = await feed.ReadAsync(events).ConfigureAwait(false);
             foreach ((JobEvent? jobEvent, string position) in events)
             {
-                if (jobEvent is { } known) WriteJson(json, known);
+                if (jobEvent is { } known)
+                    WriteJson(json, known);
                 Write(text, jobEvent is null ? "gap"u8 : default, position, jobEvent is null ? "{}"u8 : json.Written.Span);
             }
 
             long now = context.Server.Clock.MonotonicMicroseconds;
-            if (text.Length == 0 && now - sentAt >= CommentMicroseconds) text.Write(Encoding.ASCII.GetBytes($":\n{PositionMarker(feed)}"));
+            if (text.Length == 0 && now - sentAt >= CommentMicroseconds)
+                text.Write(Encoding.ASCII.GetBytes($":\n{PositionMarker(feed)}"));
             if (text.Length > 0)
             {
                 await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, cancellation.Token).ConfigureAwait(false);
@@ -69,7 +80,8 @@ internal static class EventEndpoint
                 sentAt = now;
             }
 
-            if (!hasMore) await Task.Delay(PollMs, cancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!hasMore)
+                await Task.Delay(PollMs, cancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -79,8 +91,10 @@ internal static class EventEndpoint
         json.BeginObject();
         json.Member("job"u8, jobEvent.Job.ToString());
         json.Member("queue"u8, jobEvent.Queue);
-        if (jobEvent.From is { } from) json.Member("from"u8, from.Text());
-        if (jobEvent.To is { } to) json.Member("to"u8, to.Text());
+        if (jobEvent.From is { } from)
+            json.Member("from"u8, from.Text());
+        if (jobEvent.To is { } to)
+            json.Member("to"u8, to.Text());
         json.Name("at"u8);
         json.Time(jobEvent.AtMs);
         json.EndObject();

@@ -12,12 +12,27 @@ internal static class HealthEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/healthz/live", server.Handle(WorkLane.Status, static context => context.WriteAsync(StatusCodes.Status200OK, new { status = "live" })))
+        routes
+            .MapGetAndHead(
+                "/healthz/live",
+                server.Handle(WorkLane.Status, static context =>
+                    context.WriteAsync(StatusCodes.Status200OK, new { status = "live" })
+                )
+            )
             .AllowAnonymous();
-        routes.MapGetAndHead("/healthz/ready", server.Handle(WorkLane.Status, static context => context.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
-            ? context.WriteAsync(StatusCodes.Status200OK, new { status = "ready" })
-            : Task.FromResult<Problem?>(context.Server.IsRemoved
-                ? Outcomes.NotApplied(NotAppliedReason.Removed)
-                : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")))).AllowAnonymous();
+        routes
+            .MapGetAndHead(
+                "/healthz/ready",
+                server.Handle(WorkLane.Status, static context =>
+                    context.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
+                        ? context.WriteAsync(StatusCodes.Status200OK, new { status = "ready" })
+                        : Task.FromResult<Problem?>(
+                            context.Server.IsRemoved
+                                ? Outcomes.NotApplied(NotAppliedReason.Removed)
+                                : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")
+                        )
+                )
+            )
+            .AllowAnonymous();
     }
 }

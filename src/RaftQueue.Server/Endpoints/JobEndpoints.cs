@@ -15,20 +15,29 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /v1/queues/{queue}/jobs</c>, <c>GET</c>, <c>PATCH</c> and <c>DELETE /v1/jobs/{id}</c>, <c>POST /v1/jobs/{id}/retry</c>.</summary>
+/// <summary>
+/// <c>POST /v1/queues/{queue}/jobs</c>, <c>GET</c>, <c>PATCH</c> and <c>DELETE /v1/jobs/{id}</c>, <c>POST
+/// /v1/jobs/{id}/retry</c>.
+/// </summary>
 internal static class JobEndpoints
 {
-    private const string NotRetriable = "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
+    private const string NotRetriable =
+        "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
-    private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None) { Parse = ParseCancelOrRetry, Write = WriteJobAsync };
+    private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None)
+    {
+        Parse = ParseCancelOrRetry,
+        Write = WriteJobAsync,
+    };
 
     private static readonly CommandEndpoint<JobId> Retry = new(CommandType.Retry, BodyKind.NoFields)
     {
         Parse = ParseCancelOrRetry,
-        Refusal = static (_, outcome) => outcome.Code == ResultCode.WrongState
-            ? new Problem(ProblemCode.WrongState, NotRetriable)
-            : Outcomes.Refused(outcome.Code),
+        Refusal = static (_, outcome) =>
+            outcome.Code == ResultCode.WrongState
+                ? new Problem(ProblemCode.WrongState, NotRetriable)
+                : Outcomes.Refused(outcome.Code),
         Write = WriteJobAsync,
     };
 
@@ -55,21 +64,32 @@ internal static class JobEndpoints
         var query = new QueryParameters(context.Http.Request);
         long waitMs = query.Integer("waitMs", 0, context.Server.Limits.WaitMs) ?? 0;
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } error) return error;
-        if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);
-        ReadOutcome read = await context.Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? cancellation.Token : default).ConfigureAwait(false);
+        if (query.End() is { } error)
+            return error;
+        if (!TryReadId(context, out JobId id))
+            return Outcomes.Refused(ResultCode.JobNotFound);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
+            context.Http.RequestAborted,
+            context.Server.Stopping
+        );
+        ReadOutcome read = await context
+            .Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? cancellation.Token : default)
+            .ConfigureAwait(false);
         context.Http.RequestAborted.ThrowIfCancellationRequested();
         // If the node is stopping, respond with the job's current state.
         if (cancellation.IsCancellationRequested && !read.Decided)
             read = await context.Node.ReadJobAsync(id, true, 0, consistency).ConfigureAwait(false);
-        if (context.MarkRead(read) is { } undecided) return undecided;
-        if (!read.Found) return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context.WriteAsync(StatusCodes.Status200OK, read, static (reply, found) =>
-        {
-            var body = new MessagePackReader(found.Result.Span);
-            return JobReplies.TryWriteJob(reply, found.Shard, ref body);
-        }).ConfigureAwait(false);
+        if (context.MarkRead(read) is { } undecided)
+            return undecided;
+        if (!read.Found)
+            return Outcomes.Refused(ResultCode.JobNotFound);
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, read, static (reply, found) =>
+            {
+                var body = new MessagePackReader(found.Result.Span);
+                return JobReplies.TryWriteJob(reply, found.Shard, ref body);
+            })
+            .ConfigureAwait(false);
     }
 
     /// <summary>The cursor is the position in <c>dependsOn</c> at which the page begins.</summary>
@@ -79,13 +99,20 @@ internal static class JobEndpoints
         int limit = query.Limit();
         int first = (int)(query.Integer("cursor", 0, JobLimits.MaxDependencies) ?? 0);
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } error) return error;
-        if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
+        if (query.End() is { } error)
+            return error;
+        if (!TryReadId(context, out JobId id))
+            return Outcomes.Refused(ResultCode.JobNotFound);
         ReadOutcome read = await context.Server.Dependencies.ReadAsync(id, first, limit, consistency).ConfigureAwait(false);
-        if (context.MarkRead(read) is { } undecided) return undecided;
-        if (!read.Found) return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context.WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
-            JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)).ConfigureAwait(false);
+        if (context.MarkRead(read) is { } undecided)
+            return undecided;
+        if (!read.Found)
+            return Outcomes.Refused(ResultCode.JobNotFound);
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
+                JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)
+            )
+            .ConfigureAwait(false);
     }
 
     private static Problem? ParseCancelOrRetry(RequestContext context, IdempotencyKey? key, out ShardId shard, out JobId id)
@@ -93,21 +120,32 @@ internal static class JobEndpoints
         shard = default;
         id = default;
         // a DELETE has no body, so the query was not checked when reading one
-        if (context.RefuseQuery() is { } unknown) return unknown;
-        if (TryReadVersion(context.Http.Request, out long? version) is { } problem) return problem;
-        if (!TryReadId(context, out id)) return Outcomes.Refused(ResultCode.JobNotFound);
+        if (context.RefuseQuery() is { } unknown)
+            return unknown;
+        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+            return problem;
+        if (!TryReadId(context, out id))
+            return Outcomes.Refused(ResultCode.JobNotFound);
         shard = id.Shard;
-        CancelOrRetryCommand.Write(new MessagePackWriter(context.Scratch.Command), key is null ? default : key.Envelope, id, version);
+        CancelOrRetryCommand.Write(
+            new MessagePackWriter(context.Scratch.Command),
+            key is null ? default : key.Envelope,
+            id,
+            version
+        );
         return null;
     }
 
     private static Problem? ParseChange(RequestContext context, IdempotencyKey? key, out ShardId shard, out ChangedFields changed)
     {
         (shard, changed) = (default, default);
-        if (TryReadVersion(context.Http.Request, out long? version) is { } problem) return problem;
-        if (!TryReadId(context, out JobId id)) return Outcomes.Refused(ResultCode.JobNotFound);
+        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+            return problem;
+        if (!TryReadId(context, out JobId id))
+            return Outcomes.Refused(ResultCode.JobNotFound);
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
         (shard, changed) = (id.Shard, request.Changed);
         return null;
     }
@@ -117,16 +155,22 @@ internal static class JobEndpoints
     /// </summary>
     private static Problem? Refusal(ChangedFields changed, CommandOutcome outcome)
     {
-        if (outcome.Code != ResultCode.WrongState) return Outcomes.Refused(outcome.Code);
-        return new Problem(ProblemCode.WrongState, changed.HasFlag(ChangedFields.Schedule)
-            ? "Only a waiting job can be rescheduled. A leased job can be changed when its lease has ended. To run a finished job again, use POST /v1/jobs/{id}/retry."
-            : "The job is leased. Change it when its lease has ended, or cancel it and enqueue a new one.");
+        if (outcome.Code != ResultCode.WrongState)
+            return Outcomes.Refused(outcome.Code);
+        return new Problem(
+            ProblemCode.WrongState,
+            changed.HasFlag(ChangedFields.Schedule)
+                ? "Only a waiting job can be rescheduled. A leased job can be changed when its lease has ended. "
+                    + "To run a finished job again, use POST /v1/jobs/{id}/retry."
+                : "The job is leased. Change it when its lease has ended, or cancel it and enqueue a new one."
+        );
     }
 
     private static Task<Problem?> WriteJobAsync<TRequest>(RequestContext context, TRequest request, CommandOutcome outcome) =>
         context.WriteAsync(StatusCodes.Status200OK, outcome, static (reply, done) =>
             CommandResultReader.TryRead(done.Result.Span, out CommandResultReader result)
-            && JobReplies.TryWriteJob(reply, done.Shard, ref result.Body));
+            && JobReplies.TryWriteJob(reply, done.Shard, ref result.Body)
+        );
 
     private static bool TryReadId(RequestContext context, out JobId id)
     {
@@ -138,9 +182,11 @@ internal static class JobEndpoints
     private static Problem? TryReadVersion(HttpRequest request, out long? version)
     {
         version = null;
-        if (request.Headers.IfMatch.Count == 0) return null;
+        if (request.Headers.IfMatch.Count == 0)
+            return null;
         string text = request.Headers.IfMatch.ToString();
-        if (text is "*") return null;
+        if (text is "*")
+            return null;
         if (!long.TryParse(text.Trim('"'), NumberStyles.None, CultureInfo.InvariantCulture, out long number))
             return Problem.Invalid("If-Match must be a single job version, as shown in the job's version field.");
         version = number;

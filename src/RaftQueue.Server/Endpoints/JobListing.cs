@@ -23,13 +23,16 @@ internal static class JobListing
         JobFields? fields = ReadFields(query);
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         ReadCriteria(query, criteria, JobFilterReader.Names);
-        if (query.End() is { } queryError) return queryError;
+        if (query.End() is { } queryError)
+            return queryError;
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
         context.ReleaseScratch();
         JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided) return undecided;
+        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided)
+            return undecided;
         JobPage? page = await lists.ReadAsync(jobQuery, after, limit, context.Http.RequestAborted).ConfigureAwait(false);
-        if (page is null) return Outcomes.WithoutState;
+        if (page is null)
+            return Outcomes.WithoutState;
         return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);
     }
 
@@ -38,18 +41,24 @@ internal static class JobListing
     {
         foreach (string name in names)
         {
-            IEnumerable<string> values = name is "state" or "tag" ? query.Values(name) : query.Text(name) is { } one ? [one] : [];
+            IEnumerable<string> values =
+                name is "state" or "tag" ? query.Values(name)
+                : query.Text(name) is { } one ? [one]
+                : [];
             foreach (string text in values)
             {
-                if (criteria.Add(name, Encoding.UTF8.GetBytes(text)) is { } error) query.Errors.AddAt($"?{name}", error);
+                if (criteria.Add(name, Encoding.UTF8.GetBytes(text)) is { } error)
+                    query.Errors.AddAt($"?{name}", error);
             }
         }
     }
 
     private static JobFields? ReadFields(QueryParameters query)
     {
-        if (query.Text("fields") is not { } text) return null;
-        if (JobFields.TryParse(text, out JobFields fields) is { } error) query.Errors.AddAt("?fields", error);
+        if (query.Text("fields") is not { } text)
+            return null;
+        if (JobFields.TryParse(text, out JobFields fields) is { } error)
+            query.Errors.AddAt("?fields", error);
         return fields;
     }
 
@@ -60,24 +69,28 @@ internal static class JobListing
         reply.BeginArray("jobs"u8);
         foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
         {
-            for (int start = 0; start < jobs.Length;)
+            for (int start = 0; start < jobs.Length; )
             {
                 var body = new MessagePackReader(jobs.Span[start..]);
-                if (!JobReplies.TryWriteJob(reply, shard, ref body, fields)) return false;
+                if (!JobReplies.TryWriteJob(reply, shard, ref body, fields))
+                    return false;
                 start += body.Position;
             }
         }
 
         reply.EndArray();
-        if (page.Next is { } next) reply.Member("next"u8, next.ToString());
+        if (page.Next is { } next)
+            reply.Member("next"u8, next.ToString());
         reply.EndObject();
         return true;
     }
 
     private static JobPosition? ReadCursor(QueryParameters query)
     {
-        if (query.Text("cursor") is not { } text) return null;
-        if (JobPosition.TryParse(text, out JobPosition place)) return place;
+        if (query.Text("cursor") is not { } text)
+            return null;
+        if (JobPosition.TryParse(text, out JobPosition place))
+            return place;
         query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return null;
     }

@@ -17,26 +17,39 @@ internal static class LeaseEndpoints
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
+        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
         // A new request should go to another node. One with an idempotency key is still served, because it may be a retry of a
         // granted request.
-        if (key is null && context.Server.Stopping.IsCancellationRequested) return Outcomes.NotApplied(NotAppliedReason.Stopping);
+        if (key is null && context.Server.Stopping.IsCancellationRequested)
+            return Outcomes.NotApplied(NotAppliedReason.Stopping);
 
         long waitMs = request.Finish is null || context.TryRetainBody() ? request.WaitMs : 0;
         CancellationToken clientLeft = context.Http.RequestAborted;
-        Task<LeaseOutcome> sent = context.Server.Leases.LeaseAsync(request.ToOrder(context.Server.Limits.LeaseBytes, waitMs), clientLeft);
+        Task<LeaseOutcome> sent = context.Server.Leases.LeaseAsync(
+            request.ToOrder(context.Server.Limits.LeaseBytes, waitMs),
+            clientLeft
+        );
         context.ReleaseScratch();
         LeaseOutcome outcome = await sent.ConfigureAwait(false);
         clientLeft.ThrowIfCancellationRequested();
 
         CommandOutcome leased = outcome.Leased;
-        context.MarkDecided([.. outcome.Finished.SelectMany(verb => verb.Decided), .. leased.Kind == OutcomeKind.Applied ? [leased] : Array.Empty<CommandOutcome>()]);
+        context.MarkDecided([
+            .. outcome.Finished.SelectMany(verb => verb.Decided),
+            .. leased.Kind == OutcomeKind.Applied ? [leased] : Array.Empty<CommandOutcome>(),
+        ]);
         Problem? refused = Outcomes.Undecided(leased) ?? Outcomes.Refused(leased.Code);
-        if (!outcome.IsGrant && RequestProblem(outcome.Finished, refused) is { } problem) return problem;
-        return await context.WriteAsync(StatusCodes.Status200OK, new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs), TryWrite).ConfigureAwait(false);
+        if (!outcome.IsGrant && RequestProblem(outcome.Finished, refused) is { } problem)
+            return problem;
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs), TryWrite)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -46,9 +59,13 @@ internal static class LeaseEndpoints
     private static Problem? RequestProblem(IReadOnlyList<TokenResults> finished, Problem? refused)
     {
         // A retry with the same key returns the results.
-        if (refused?.Code == ProblemCode.OutcomeUnknown) return refused;
-        if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed)) return refused;
-        return finished.All(verb => verb.CommonFailure is not null) ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused : null;
+        if (refused?.Code == ProblemCode.OutcomeUnknown)
+            return refused;
+        if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed))
+            return refused;
+        return finished.All(verb => verb.CommonFailure is not null)
+            ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused
+            : null;
     }
 
     private static bool TryWrite(ReplyWriter reply, LeaseResponseBody response)
@@ -57,8 +74,10 @@ internal static class LeaseEndpoints
         CommandOutcome leased = response.Outcome.Leased;
         if (response.Outcome.IsGrant)
         {
-            if (!CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)) return false;
-            if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref result.Body)) return false;
+            if (!CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result))
+                return false;
+            if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref result.Body))
+                return false;
         }
         else
         {
@@ -66,8 +85,10 @@ internal static class LeaseEndpoints
             reply.EndArray();
         }
 
-        if (response.Finish is { } requests) TokenReplies.Write(reply, requests.Zip(response.Outcome.Finished));
-        if (response.RetryAfterMs is { } milliseconds) reply.Member("retryAfterMs"u8, milliseconds);
+        if (response.Finish is { } requests)
+            TokenReplies.Write(reply, requests.Zip(response.Outcome.Finished));
+        if (response.RetryAfterMs is { } milliseconds)
+            reply.Member("retryAfterMs"u8, milliseconds);
         reply.EndObject();
         return true;
     }
@@ -75,5 +96,9 @@ internal static class LeaseEndpoints
     /// <param name="Outcome">The outcome of leasing and finishing.</param>
     /// <param name="Finish">Null if the request had nothing to finish.</param>
     /// <param name="RetryAfterMs">Set if leasing was temporarily rejected.</param>
-    private readonly record struct LeaseResponseBody(LeaseOutcome Outcome, IReadOnlyList<TokensRequest>? Finish, long? RetryAfterMs);
+    private readonly record struct LeaseResponseBody(
+        LeaseOutcome Outcome,
+        IReadOnlyList<TokensRequest>? Finish,
+        long? RetryAfterMs
+    );
 }

@@ -22,7 +22,8 @@ internal static class LimitEndpoints
         "limits",
         new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteLimits(after, limit, maxBytes, into)),
         static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long _) => LimitReplies.TryWrite(reply, ref row),
-        LimitService.Combine);
+        LimitService.Combine
+    );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -34,44 +35,57 @@ internal static class LimitEndpoints
 
     private static Problem NotFound => Outcomes.Refused(ResultCode.LimitNotFound)!;
 
-    private static byte[] NameOf(RequestContext context) => Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["name"] as string ?? "");
+    private static byte[] NameOf(RequestContext context) =>
+        Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["name"] as string ?? "");
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+            return error;
         ReadOutcome[] reads = await context.Server.LimitService.ReadAsync(NameOf(context), consistency).ConfigureAwait(false);
-        if (context.MarkRead(reads) is { } undecided) return undecided;
-        if (!Array.Exists(reads, read => read.Found)) return NotFound;
+        if (context.MarkRead(reads) is { } undecided)
+            return undecided;
+        if (!Array.Exists(reads, read => read.Found))
+            return NotFound;
         return await Listing.WriteAsync(context, LimitService.Combine(reads)[0]).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> PutAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+            return receiveError;
         byte[] name = NameOf(context);
-        if (!LimitName.IsValidSettingName(name)) return Problem.Invalid($"{NameRule}.");
+        if (!LimitName.IsValidSettingName(name))
+            return Problem.Invalid($"{NameRule}.");
         var request = new LimitRequest(context.Scratch.Errors);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
         context.ReleaseScratch();
         ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, request.Limit).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
-        if (Outcomes.Refused(outcomes) is { } refused) return refused;
+        if (Outcomes.Refused(outcomes) is { } refused)
+            return refused;
         int status = NameListing.IsCreated(outcomes.Overall) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
-        {
-            var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
-            return LimitReplies.TryWrite(reply, ref row);
-        }).ConfigureAwait(false);
+        return await context
+            .WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
+            {
+                var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
+                return LimitReplies.TryWrite(reply, ref row);
+            })
+            .ConfigureAwait(false);
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown) return unknown;
+        if (context.RefuseQuery() is { } unknown)
+            return unknown;
         byte[] name = NameOf(context);
-        if (!LimitName.IsValidSettingName(name)) return NotFound;
+        if (!LimitName.IsValidSettingName(name))
+            return NotFound;
         ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, null).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
-        if (Outcomes.Refused(outcomes) is { } refused) return refused;
+        if (Outcomes.Refused(outcomes) is { } refused)
+            return refused;
         context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
     }

@@ -18,10 +18,10 @@ internal static class MetricsEndpoint
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();
         app.MapGetAndHead("/metrics", server.Handle(WorkLane.Status, async context =>
-        {
-            context.Http.Response.Headers.CacheControl = "no-store";
-            await scrape(context.Http).ConfigureAwait(false);
-            return null;
-        }));
+            {
+                context.Http.Response.Headers.CacheControl = "no-store";
+                await scrape(context.Http).ConfigureAwait(false);
+                return null;
+            }));
     }
 }

@@ -21,7 +21,11 @@ internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref 
 /// </summary>
 /// <remarks><c>combine</c> merges rows that have the same name in several shards.</remarks>
 internal sealed class NameListing(
-    string member, NamedRows rows, TryWriteRow tryWriteRow, Func<ReadOutcome[], ReadOutcome[]>? combine = null)
+    string member,
+    NamedRows rows,
+    TryWriteRow tryWriteRow,
+    Func<ReadOutcome[], ReadOutcome[]>? combine = null
+)
 {
     private readonly byte[] _member = Encoding.UTF8.GetBytes(member);
 
@@ -31,25 +35,31 @@ internal sealed class NameListing(
         int limit = query.Limit();
         byte[] after = ReadCursor(query);
         ReadConsistency consistency = query.Consistency();
-        if (query.End() is { } error) return error;
+        if (query.End() is { } error)
+            return error;
         ReadOutcome[] reads = await rows.ReadAsync(context.Node, consistency, after, limit).ConfigureAwait(false);
-        if (context.MarkRead(reads) is { } undecided) return undecided;
+        if (context.MarkRead(reads) is { } undecided)
+            return undecided;
         (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
-        return await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
-        {
-            reply.BeginObject();
-            reply.BeginArray(_member);
-            foreach (NamedRows.Row row in page)
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
             {
-                var body = new MessagePackReader(row.Encoded.Span);
-                if (!tryWriteRow(reply, row.Shard, ref body, nowMs)) return false;
-            }
+                reply.BeginObject();
+                reply.BeginArray(_member);
+                foreach (NamedRows.Row row in page)
+                {
+                    var body = new MessagePackReader(row.Encoded.Span);
+                    if (!tryWriteRow(reply, row.Shard, ref body, nowMs))
+                        return false;
+                }
 
-            reply.EndArray();
-            if (hasMore) reply.Member("next"u8, Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)));
-            reply.EndObject();
-            return true;
-        }).ConfigureAwait(false);
+                reply.EndArray();
+                if (hasMore)
+                    reply.Member("next"u8, Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)));
+                reply.EndObject();
+                return true;
+            })
+            .ConfigureAwait(false);
     }
 
     /// <summary>Writes the row that a read returned.</summary>
@@ -63,7 +73,8 @@ internal sealed class NameListing(
     /// <summary>Writes the row that a command created or changed.</summary>
     public Task<Problem?> WriteAsync(RequestContext context, int status, CommandOutcome outcome) =>
         context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
-            TryOpen(outcome, out MessagePackReader row, out _) && tryWriteRow(reply, outcome.Shard, ref row, nowMs));
+            TryOpen(outcome, out MessagePackReader row, out _) && tryWriteRow(reply, outcome.Shard, ref row, nowMs)
+        );
 
     /// <summary>Returns whether the command created the row.</summary>
     public static bool IsCreated(CommandOutcome outcome) => TryOpen(outcome, out _, out bool created) && created;
@@ -77,17 +88,20 @@ internal sealed class NameListing(
         created = false;
         bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
         row = result.Body;
-        if (result.Body.TryReadArrayHeader(out _) && result.Body.TryReadBool(out created)) row = result.Body;
+        if (result.Body.TryReadArrayHeader(out _) && result.Body.TryReadBool(out created))
+            row = result.Body;
         return isRead;
     }
 
     private static byte[] ReadCursor(QueryParameters query)
     {
-        if (query.Text("cursor") is not { } text) return [];
+        if (query.Text("cursor") is not { } text)
+            return [];
         byte[] buffer = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
         // Use the overload that returns a status, because TryDecodeFromChars throws on invalid base64url.
         OperationStatus status = Base64Url.DecodeFromChars(text, buffer, out _, out int length);
-        if (status == OperationStatus.Done && LimitName.IsValidSettingName(buffer.AsSpan(0, length))) return buffer[..length];
+        if (status == OperationStatus.Done && LimitName.IsValidSettingName(buffer.AsSpan(0, length)))
+            return buffer[..length];
         query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return [];
     }

@@ -12,19 +12,20 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class NotImplementedEndpoints
 {
-    private static readonly string[] Addresses =
-    [
-        "GET /v1/tokens", "POST /v1/tokens", "DELETE /v1/tokens/{name}",
-    ];
+    private static readonly string[] Addresses = ["GET /v1/tokens", "POST /v1/tokens", "DELETE /v1/tokens/{name}"];
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         foreach (string address in Addresses)
         {
             string[] parts = address.Split(' ');
-            RequestDelegate handler = server.Handle(WorkLane.Status, _ => Task.FromResult<Problem?>(Problem.NotImplemented(address)));
-            if (HttpMethods.IsGet(parts[0])) routes.MapGetAndHead(parts[1], handler);
-            else routes.MapMethods(parts[1], [parts[0]], handler);
+            RequestDelegate handler = server.Handle(WorkLane.Status, _ =>
+                Task.FromResult<Problem?>(Problem.NotImplemented(address))
+            );
+            if (HttpMethods.IsGet(parts[0]))
+                routes.MapGetAndHead(parts[1], handler);
+            else
+                routes.MapMethods(parts[1], [parts[0]], handler);
         }
     }
 }

@@ -12,9 +12,13 @@ internal static class OpenApiEndpoint
     private static readonly Lazy<byte[]> Document = new(() => EndpointExtensions.ReadResource(ResourceName));
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapGetAndHead("/openapi/v1.json", server.Handle(WorkLane.Status, static async context =>
-        {
-            await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value).ConfigureAwait(false);
-            return null;
-        })).AllowAnonymous();
+        routes
+            .MapGetAndHead("/openapi/v1.json", server.Handle(WorkLane.Status, static async context =>
+                {
+                    await ReplySender
+                        .SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value)
+                        .ConfigureAwait(false);
+                    return null;
+                }))
+            .AllowAnonymous();
 }

@@ -19,25 +19,36 @@ internal static class OperationEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost("/v1/queues/{queue}/purge", server.Handle(WorkLane.Finishing, context => BeginAsync(context, CommandType.Purge)));
-        routes.MapPost("/v1/queues/{queue}/redrive", server.Handle(WorkLane.NewWork, context => BeginAsync(context, CommandType.Redrive)));
+        routes.MapPost(
+            "/v1/queues/{queue}/purge",
+            server.Handle(WorkLane.Finishing, context => BeginAsync(context, CommandType.Purge))
+        );
+        routes.MapPost(
+            "/v1/queues/{queue}/redrive",
+            server.Handle(WorkLane.NewWork, context => BeginAsync(context, CommandType.Redrive))
+        );
         routes.MapPost("/v1/jobs/bulk", server.Handle(WorkLane.Finishing, BeginBulkAsync));
         routes.MapGetAndHead("/v1/operations/{id}", server.Handle(WorkLane.NewWork, GetAsync));
     }
 
     private static async Task<Problem?> BeginAsync(RequestContext context, CommandType type)
     {
-        if (context.TryReadQueue(out byte[] queue) is { } nameError) return nameError;
-        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+            return nameError;
+        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
         QueueCommand.Write(new MessagePackWriter(context.Scratch.Command), key is null ? default : key.Envelope, queue);
         return await SendAsync(context, type, queue).ConfigureAwait(false);
     }
 
     private static async Task<Problem?> BeginBulkAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
+        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         return context.Parse(request) ?? await SendAsync(context, CommandType.Bulk, request.Queue).ConfigureAwait(false);
     }
@@ -48,22 +59,43 @@ internal static class OperationEndpoints
         context.ReleaseScratch();
         ShardOutcomes begun = await sent.ConfigureAwait(false);
         context.MarkDecided(begun.Decided);
-        if (Outcomes.Refused(begun) is { } refused) return refused;
-        return await context.WriteAsync(StatusCodes.Status202Accepted, new { operation = $"{OperationService.NameOf(begun)}" }).ConfigureAwait(false);
+        if (Outcomes.Refused(begun) is { } refused)
+            return refused;
+        return await context
+            .WriteAsync(StatusCodes.Status202Accepted, new { operation = $"{OperationService.NameOf(begun)}" })
+            .ConfigureAwait(false);
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error) return error;
+        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+            return error;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
-        if (OperationName.Parse(text, context.Server.Shards) is not { } name) return NotFound;
+        if (OperationName.Parse(text, context.Server.Shards) is not { } name)
+            return NotFound;
         ReadOutcome[] reads = await context.Server.Operations.ReadAsync(name, consistency).ConfigureAwait(false);
-        if (context.MarkRead(reads) is { } undecided) return undecided;
-        if (OperationService.Sum(reads) is not { } operation) return NotFound;
+        if (context.MarkRead(reads) is { } undecided)
+            return undecided;
+        if (OperationService.Sum(reads) is not { } operation)
+            return NotFound;
         string state = operation.Done ? "done" : "running";
-        return await context.WriteAsync(StatusCodes.Status200OK, new { state, matched = operation.Matched, changed = operation.Changed, skipped = operation.Skipped })
+        return await context
+            .WriteAsync(
+                StatusCodes.Status200OK,
+                new
+                {
+                    state,
+                    matched = operation.Matched,
+                    changed = operation.Changed,
+                    skipped = operation.Skipped,
+                }
+            )
             .ConfigureAwait(false);
     }
 
-    private static Problem NotFound => new(ProblemCode.OperationNotFound, "No operation with this id exists, or it finished long ago and is no longer retained.");
+    private static Problem NotFound =>
+        new(
+            ProblemCode.OperationNotFound,
+            "No operation with this id exists, or it finished long ago and is no longer retained."
+        );
 }

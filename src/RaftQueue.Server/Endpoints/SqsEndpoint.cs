@@ -21,7 +21,8 @@ internal static class SqsEndpoint
 
     private static readonly ClientProtocol Protocol = new(
         static (request, token, _) => token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
-        static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem))));
+        static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
+    );
 
     public static void Map(WebApplication app, ServerContext server)
     {
@@ -40,14 +41,19 @@ internal static class SqsEndpoint
         app.MapPost("/", handler);
         // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
         // longer report their allowed methods.
-        app.Use(next => http => HttpMethods.IsPost(http.Request.Method) && QueueOf(http.Request.Path) is not null ? handler(http) : next(http));
+        app.Use(next =>
+            http => HttpMethods.IsPost(http.Request.Method) && QueueOf(http.Request.Path) is not null ? handler(http) : next(http)
+        );
     }
 
     /// <summary>Returns the queue name that follows a twelve-digit account in the path, or null for any other path.</summary>
     internal static string? QueueOf(PathString path)
     {
         string text = path.Value ?? "";
-        bool hasAccount = text.Length > AccountDigits + 2 && text[AccountDigits + 1] == '/' && !text.AsSpan(1, AccountDigits).ContainsAnyExceptInRange('0', '9');
+        bool hasAccount =
+            text.Length > AccountDigits + 2
+            && text[AccountDigits + 1] == '/'
+            && !text.AsSpan(1, AccountDigits).ContainsAnyExceptInRange('0', '9');
         return hasAccount ? text[(AccountDigits + 2)..] : null;
     }
 
@@ -58,12 +64,15 @@ internal static class SqsEndpoint
     internal static ReadOnlySpan<char> AccessKeyId(ReadOnlySpan<char> authorization)
     {
         int start = authorization.IndexOf(CredentialStart, StringComparison.Ordinal);
-        if (start < 0) return default;
+        if (start < 0)
+            return default;
         ReadOnlySpan<char> id = authorization[(start + CredentialStart.Length)..];
         int end = id.IndexOfAny(',', ' ');
-        if (end >= 0) id = id[..end];
+        if (end >= 0)
+            id = id[..end];
         // A multi-region signature has no region component.
-        for (int parts = authorization.StartsWith("AWS4-ECDSA", StringComparison.Ordinal) ? 3 : 4; parts > 0; parts--) id = id[..Math.Max(0, id.LastIndexOf('/'))];
+        for (int parts = authorization.StartsWith("AWS4-ECDSA", StringComparison.Ordinal) ? 3 : 4; parts > 0; parts--)
+            id = id[..Math.Max(0, id.LastIndexOf('/'))];
         return id;
     }
 
@@ -73,7 +82,8 @@ internal static class SqsEndpoint
         if (target is null)
         {
             // If the body is too long, reading it again in the handler rejects it.
-            if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes))) return WorkLane.NewWork;
+            if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes)))
+                return WorkLane.NewWork;
             await context.ReadBodyAsync().ConfigureAwait(false);
         }
 
@@ -83,7 +93,8 @@ internal static class SqsEndpoint
     private static async Task<Problem?> HandleAsync(RequestContext context, SqsFrontEnd frontEnd)
     {
         HttpRequest http = context.Http.Request;
-        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync().ConfigureAwait(false) is { } readError) return readError;
+        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync().ConfigureAwait(false) is { } readError)
+            return readError;
         var request = new SqsRequest
         {
             Target = TargetOf(context.Http),
@@ -95,15 +106,18 @@ internal static class SqsEndpoint
             RequestId = context.Http.TraceIdentifier,
         };
         context.ReleaseScratch();
-        await WriteAsync(context.Http, await frontEnd.HandleAsync(request, context.Http.RequestAborted).ConfigureAwait(false)).ConfigureAwait(false);
+        await WriteAsync(context.Http, await frontEnd.HandleAsync(request, context.Http.RequestAborted).ConfigureAwait(false))
+            .ConfigureAwait(false);
         return null;
     }
 
-    private static string? TargetOf(HttpContext http) => http.Request.Headers.TryGetValue(TargetHeader, out var target) ? target.ToString() : null;
+    private static string? TargetOf(HttpContext http) =>
+        http.Request.Headers.TryGetValue(TargetHeader, out var target) ? target.ToString() : null;
 
     private static Task WriteAsync(HttpContext http, SqsReply reply)
     {
-        foreach ((string name, string value) in reply.Headers) http.Response.Headers[name] = value;
+        foreach ((string name, string value) in reply.Headers)
+            http.Response.Headers[name] = value;
         return ReplySender.SendAsync(http.Response, reply.Status, reply.ContentType, reply.Body);
     }
 
@@ -111,12 +125,19 @@ internal static class SqsEndpoint
     /// Converts a problem to an SQS error, for requests that the server rejects before they reach the SQS front end or that fail
     /// in it.
     /// </summary>
-    private static SqsError ErrorOf(Problem problem) => problem.Code.Status switch
-    {
-        StatusCodes.Status401Unauthorized => new SqsError(403, "InvalidClientTokenId", "The access key id must be this cluster's token, which is the AdminToken setting of its nodes."),
-        StatusCodes.Status403Forbidden => new SqsError(403, "AccessDenied", problem.Detail),
-        StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => SqsError.Unavailable(problem.Detail),
-        StatusCodes.Status500InternalServerError => new SqsError(500, "InternalFailure", problem.Detail),
-        _ => SqsError.Invalid(problem.Detail),
-    };
+    private static SqsError ErrorOf(Problem problem) =>
+        problem.Code.Status switch
+        {
+            StatusCodes.Status401Unauthorized => new SqsError(
+                403,
+                "InvalidClientTokenId",
+                "The access key id must be this cluster's token, which is the AdminToken setting of its nodes."
+            ),
+            StatusCodes.Status403Forbidden => new SqsError(403, "AccessDenied", problem.Detail),
+            StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => SqsError.Unavailable(
+                problem.Detail
+            ),
+            StatusCodes.Status500InternalServerError => new SqsError(500, "InternalFailure", problem.Detail),
+            _ => SqsError.Invalid(problem.Detail),
+        };
 }

@@ -19,19 +19,26 @@ internal static class ThroughputEndpoint
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown) return unknown;
+        if (context.RefuseQuery() is { } unknown)
+            return unknown;
         long now = context.Server.Clock.WallUnixMs;
         long until = now - (now % JobCounts.StepMs);
         ReadOutcome[] reads = await Throughput.ReadAsync(context.Node, until).ConfigureAwait(false);
-        if (context.MarkRead(reads) is { } undecided) return undecided;
+        if (context.MarkRead(reads) is { } undecided)
+            return undecided;
         JobCounts[] steps = Throughput.Sum(reads);
-        return await context.WriteAsync(StatusCodes.Status200OK, new
-        {
-            from = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
-            stepMs = JobCounts.StepMs,
-            enqueued = steps.Select(static step => step.Enqueued),
-            succeeded = steps.Select(static step => step.Succeeded),
-            failed = steps.Select(static step => step.Failed),
-        }).ConfigureAwait(false);
+        return await context
+            .WriteAsync(
+                StatusCodes.Status200OK,
+                new
+                {
+                    from = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
+                    stepMs = JobCounts.StepMs,
+                    enqueued = steps.Select(static step => step.Enqueued),
+                    succeeded = steps.Select(static step => step.Succeeded),
+                    failed = steps.Select(static step => step.Failed),
+                }
+            )
+            .ConfigureAwait(false);
     }
 }

@@ -22,22 +22,28 @@ internal static class TokenEndpoints
 
     private static async Task<Problem?> HandleAsync(RequestContext context, CommandType verb)
     {
-        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError) return keyError;
+        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
         using var request = new TokensRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
-        if (context.Parse(request) is { } invalid) return invalid;
+        if (context.Parse(request) is { } invalid)
+            return invalid;
 
         Task<TokenResults> submitted = context.Server.Leases.FinishAsync(request.Batch);
         context.ReleaseScratch();
         TokenResults results = await submitted.ConfigureAwait(false);
         context.MarkDecided(results.Decided);
-        if (Outcomes.Refused(results) is { } refused) return refused;
-        return await context.WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
-        {
-            reply.BeginObject();
-            TokenReplies.Write(reply, [done]);
-            reply.EndObject();
-            return true;
-        }).ConfigureAwait(false);
+        if (Outcomes.Refused(results) is { } refused)
+            return refused;
+        return await context
+            .WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
+            {
+                reply.BeginObject();
+                TokenReplies.Write(reply, [done]);
+                reply.EndObject();
+                return true;
+            })
+            .ConfigureAwait(false);
     }
 }

@@ -17,10 +17,17 @@ internal static class WaitingEndpoint
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown) return unknown;
+        if (context.RefuseQuery() is { } unknown)
+            return unknown;
         using var timeout = new CancellationTokenSource(PeerTimeout);
-        SortedDictionary<string, SortedSet<string>> workers = await WaitingWorkers.ReadAsync(context.Node, timeout.Token).ConfigureAwait(false);
-        var rows = workers.Select(static worker => new { worker = worker.Key.Length > 0 ? worker.Key : null, queues = worker.Value });
+        SortedDictionary<string, SortedSet<string>> workers = await WaitingWorkers
+            .ReadAsync(context.Node, timeout.Token)
+            .ConfigureAwait(false);
+        var rows = workers.Select(static worker => new
+        {
+            worker = worker.Key.Length > 0 ? worker.Key : null,
+            queues = worker.Value,
+        });
         return await context.WriteAsync(StatusCodes.Status200OK, new { workers = rows }).ConfigureAwait(false);
     }
 }

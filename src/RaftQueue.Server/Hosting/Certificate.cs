@@ -25,12 +25,20 @@ internal static class Certificate
         kestrel.RefuseUnknown();
         certificates.RefuseUnknown();
         string path = certificate.Text("Path", "a PEM or PFX file", static _ => true, defaultValue: "");
-        string subject = certificate.Text("Subject", "the subject of a certificate in a store", static _ => true, defaultValue: "");
+        string subject = certificate.Text(
+            "Subject",
+            "the subject of a certificate in a store",
+            static _ => true,
+            defaultValue: ""
+        );
         certificate.Allow("KeyPath", "Password", "Store", "Location", "AllowInvalid");
         certificate.RefuseUnknown();
-        if (!http.IsHttps || path.Length + subject.Length > 0) return;
+        if (!http.IsHttps || path.Length + subject.Length > 0)
+            return;
         throw new SettingsException(
-            $"{certificate.PathOf("Path")} is missing, but https at \"{http.Text}\" requires it; it must be a PEM file, with {certificate.PathOf("KeyPath")}, or a PFX file, with {certificate.PathOf("Password")}.");
+            $"{certificate.PathOf("Path")} is missing, but https at \"{http.Text}\" requires it; it must be a PEM file, "
+                + $"with {certificate.PathOf("KeyPath")}, or a PFX file, with {certificate.PathOf("Password")}."
+        );
     }
 
     /// <summary>Enables HTTPS with the configured certificate.</summary>
@@ -43,14 +51,25 @@ internal static class Certificate
         try
         {
             // Without this check, Kestrel would not fail until the node is already running.
-            if (File.Exists(file) && string.IsNullOrEmpty(certificate["KeyPath"]) && X509Certificate2.GetCertContentType(file) == X509ContentType.Cert)
-                throw new SettingsException($"{certificate.Path}:KeyPath is missing; it must be the PEM file with the private key for \"{file}\".");
+            if (
+                File.Exists(file)
+                && string.IsNullOrEmpty(certificate["KeyPath"])
+                && X509Certificate2.GetCertContentType(file) == X509ContentType.Cert
+            )
+                throw new SettingsException(
+                    $"{certificate.Path}:KeyPath is missing; it must be the PEM file with the private key for \"{file}\"."
+                );
             listen.KestrelServerOptions.Configure(kestrel);
             listen.UseHttps();
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException or InvalidOperationException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or CryptographicException or InvalidOperationException)
         {
-            throw new SettingsException($"{certificate.Path} (\"{file ?? certificate["Subject"]}\") cannot be used: {exception.Message.ReplaceLineEndings(" ")}", exception);
+            throw new SettingsException(
+                $"{certificate.Path} (\"{file ?? certificate["Subject"]}\") cannot be used: "
+                    + $"{exception.Message.ReplaceLineEndings(" ")}",
+                exception
+            );
         }
     }
 }

@@ -19,7 +19,10 @@ internal static class ConfigurationSources
             string arg = args[i];
             if (arg is "--config")
             {
-                file = i + 1 < args.Count ? args[++i] : throw new SettingsException("--config requires the path of a settings file.");
+                file =
+                    i + 1 < args.Count
+                        ? args[++i]
+                        : throw new SettingsException("--config requires the path of a settings file.");
             }
             else if (arg.StartsWith("--config=", StringComparison.Ordinal))
             {
@@ -29,12 +32,16 @@ internal static class ConfigurationSources
             {
                 // Do not print the argument if it may be the rest of a secret that contains a space.
                 bool isShown = !args.Take(i).Any(SettingsSection.IsSecret);
-                throw new SettingsException($"{(isShown ? $"\"{arg}\"" : "An unnamed argument")} is not a setting; settings look like --RaftQueue:NodeId=2.");
+                throw new SettingsException(
+                    $"{(isShown ? $"\"{arg}\"" : "An unnamed argument")} is not a setting; "
+                        + $"settings look like --RaftQueue:NodeId=2."
+                );
             }
             else
             {
                 settings.Add(arg);
-                if (arg.Contains('=')) continue;
+                if (arg.Contains('='))
+                    continue;
                 if (i + 1 == args.Count || args[i + 1].StartsWith("--", StringComparison.Ordinal))
                 {
                     throw new SettingsException($"\"{arg}\" has no value; settings look like --RaftQueue:NodeId=2.");
@@ -45,7 +52,8 @@ internal static class ConfigurationSources
         }
 
         var builder = new ConfigurationBuilder();
-        if (file is not null) builder.AddConfiguration(ReadFile(file));
+        if (file is not null)
+            builder.AddConfiguration(ReadFile(file));
         IConfiguration commandLine = new ConfigurationBuilder().AddCommandLine([.. settings]).Build();
         SettingsReader.RefuseUnknownSections(commandLine, "the command line");
         return builder.AddEnvironmentVariables().AddConfiguration(commandLine).Build();
@@ -54,17 +62,20 @@ internal static class ConfigurationSources
     private static IConfigurationRoot ReadFile(string file)
     {
         string path = Path.GetFullPath(file);
-        if (!File.Exists(path)) throw new SettingsException($"--config is \"{file}\", but there is no such file.");
+        if (!File.Exists(path))
+            throw new SettingsException($"--config is \"{file}\", but there is no such file.");
         IConfigurationRoot root;
         try
         {
             root = new ConfigurationBuilder().AddJsonFile(path, optional: false, reloadOnChange: false).Build();
         }
-        catch (Exception exception) when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
             string reason = exception.GetBaseException().Message.ReplaceLineEndings(" ");
             // The message starts with the offending text, which may be an unquoted secret token.
-            if (reason.StartsWith('\'')) reason = $"The value{reason[(reason.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
+            if (reason.StartsWith('\''))
+                reason = $"The value{reason[(reason.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
             throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {reason}", exception);
         }
 

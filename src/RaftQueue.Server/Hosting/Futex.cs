@@ -15,13 +15,15 @@ internal static unsafe partial class Futex
     private const long MicrosecondsPerSecond = 1_000_000;
 
     /// <summary>The system call number, which depends on the architecture, or 0 if it is unknown.</summary>
-    private static readonly nint SyscallNumber = !Platform.IsLinux || !Environment.Is64BitProcess ? 0
-        : RuntimeInformation.ProcessArchitecture switch
-        {
-            Architecture.X64 => 202,
-            Architecture.Arm64 or Architecture.RiscV64 => 98,
-            _ => 0,
-        };
+    private static readonly nint SyscallNumber =
+        !Platform.IsLinux || !Environment.Is64BitProcess
+            ? 0
+            : RuntimeInformation.ProcessArchitecture switch
+            {
+                Architecture.X64 => 202,
+                Architecture.Arm64 or Architecture.RiscV64 => 98,
+                _ => 0,
+            };
 
     [SupportedOSPlatformGuard("linux")]
     public static bool IsSupported => SyscallNumber != 0;

@@ -17,10 +17,14 @@ public sealed record HttpAddress(string Text, IPAddress? Address, int Port, bool
     public static HttpAddress? TryParse(string text)
     {
         string plain = text.TrimEnd('/').Replace("://*:", "://0.0.0.0:", StringComparison.Ordinal);
-        if (!Uri.TryCreate(plain, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("http" or "https")) return null;
-        if (uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Fragment.Length > 0) return null;
-        if (uri.IdnHost == "localhost") return new HttpAddress(text, null, uri.Port, uri.Scheme == "https");
-        if (!IPAddress.TryParse(uri.IdnHost.Trim('[', ']'), out IPAddress? address)) return null;
+        if (!Uri.TryCreate(plain, UriKind.Absolute, out Uri? uri) || uri.Scheme is not ("http" or "https"))
+            return null;
+        if (uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Fragment.Length > 0)
+            return null;
+        if (uri.IdnHost == "localhost")
+            return new HttpAddress(text, null, uri.Port, uri.Scheme == "https");
+        if (!IPAddress.TryParse(uri.IdnHost.Trim('[', ']'), out IPAddress? address))
+            return null;
         return new HttpAddress(text, text.Contains('*') ? IPAddress.IPv6Any : address, uri.Port, uri.Scheme == "https");
     }
 }

@@ -7,7 +7,8 @@ namespace RaftQueue.Server.Hosting;
 /// Runs one loop on a dedicated thread, or for a single iteration on a caller's thread. Waking is free while the loop runs and
 /// costs one signal while it sleeps.
 /// </summary>
-internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool lowPriority) : ILoopHandle
+internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool lowPriority)
+    : ILoopHandle
 {
     private const int Running = 0;
     private const int Woken = 1;
@@ -44,13 +45,15 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     public void Wake()
     {
-        if (Interlocked.Exchange(ref State, Woken) == Sleeping) EndSleep();
+        if (Interlocked.Exchange(ref State, Woken) == Sleeping)
+            EndSleep();
     }
 
     public void WakeBy(long microseconds)
     {
         Interlocked.MemoryBarrier(); // an iteration that has not started yet will see the caller's input
-        if (Volatile.Read(ref _nextTurnAt) > microseconds) Wake();
+        if (Volatile.Read(ref _nextTurnAt) > microseconds)
+            Wake();
     }
 
     public void RunInline()
@@ -64,7 +67,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         try
         {
             // Run only one iteration, because the caller has its own work.
-            if (RunTurn() < _nextTurnAt) Wake();
+            if (RunTurn() < _nextTurnAt)
+                Wake();
         }
         finally
         {
@@ -76,12 +80,14 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
     {
         _stopping = true;
         Wake();
-        if (!_turn.IsHeldByCurrentThread) _thread!.Join();
+        if (!_turn.IsHeldByCurrentThread)
+            _thread!.Join();
     }
 
     private void Run()
     {
-        if (lowPriority) ThreadWeight.Lower();
+        if (lowPriority)
+            ThreadWeight.Lower();
         while (!_stopping)
         {
             Interlocked.Exchange(ref State, Running);
@@ -93,7 +99,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
                 Volatile.Write(ref _nextTurnAt, due);
             }
 
-            if (!_stopping) Sleep(due);
+            if (!_stopping)
+                Sleep(due);
         }
 
         _turn.Enter(); // wait for an iteration on another thread to finish
@@ -117,12 +124,15 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     private void Sleep(long due)
     {
-        long wait = due == ILoopBody.Never ? MaxSleepMicroseconds : Math.Min(due - clock.MonotonicMicroseconds, MaxSleepMicroseconds);
-        if (wait <= 0) return;
+        long wait =
+            due == ILoopBody.Never ? MaxSleepMicroseconds : Math.Min(due - clock.MonotonicMicroseconds, MaxSleepMicroseconds);
+        if (wait <= 0)
+            return;
         if (Futex.IsSupported)
         {
             // Sleep only if the loop has not been woken since it checked for work. The futex call checks the state again.
-            if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running) Wait(wait);
+            if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running)
+                Wait(wait);
             return;
         }
 
@@ -131,24 +141,28 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         lock (_gate)
         {
             // A thread that sees Sleeping must acquire the lock, which only Monitor.Wait releases, so no wakeup is lost.
-            if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running) Monitor.Wait(_gate, TimeSpan.FromMilliseconds(ms));
+            if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running)
+                Monitor.Wait(_gate, TimeSpan.FromMilliseconds(ms));
         }
     }
 
     [SupportedOSPlatform("linux")]
     private unsafe void Wait(long microseconds)
     {
-        fixed (int* state = &State) Futex.Wait(state, Sleeping, microseconds);
+        fixed (int* state = &State)
+            Futex.Wait(state, Sleeping, microseconds);
     }
 
     private unsafe void EndSleep()
     {
         if (Futex.IsSupported)
         {
-            fixed (int* state = &State) Futex.Wake(state);
+            fixed (int* state = &State)
+                Futex.Wake(state);
             return;
         }
 
-        lock (_gate) Monitor.Pulse(_gate);
+        lock (_gate)
+            Monitor.Pulse(_gate);
     }
 }

@@ -23,7 +23,8 @@ internal static class NodeStartup
             failed(exception);
         });
         IDisk disk = SystemDisk.Create();
-        if (disk is PortableDisk) ServerLog.PortableDisk(logger);
+        if (disk is PortableDisk)
+            ServerLog.PortableDisk(logger);
         var environment = new NodeEnvironment(
             disk,
             clock,
@@ -31,7 +32,8 @@ internal static class NodeStartup
             new SystemRandomSource(),
             new NodeLog(logger),
             transfers => Connect(options, transfers, failed),
-            WarmsUpJit: true);
+            WarmsUpJit: true
+        );
         return Node.Start(ToNodeOptions(options), environment);
     }
 
@@ -39,14 +41,16 @@ internal static class NodeStartup
     {
         try
         {
-            var network = new TcpPeerNetwork(new TransportOptions
-            {
-                Self = new NodeId(options.NodeId),
-                ListenAddress = options.Peer,
-                Tls = options.PeerTls is { } certificate ? () => certificate.Tls : null,
-                Secret = options.ClusterSecret,
-                OnBug = failed,
-            })
+            var network = new TcpPeerNetwork(
+                new TransportOptions
+                {
+                    Self = new NodeId(options.NodeId),
+                    ListenAddress = options.Peer,
+                    Tls = options.PeerTls is { } certificate ? () => certificate.Tls : null,
+                    Secret = options.ClusterSecret,
+                    OnBug = failed,
+                }
+            )
             {
                 TransferSource = transfers,
             };
@@ -54,41 +58,45 @@ internal static class NodeStartup
         }
         catch (System.Net.Sockets.SocketException exception)
         {
-            throw new NodeStartException($"RaftQueue:Peer is \"{options.Peer}\", but the node cannot listen there: {exception.Message}", exception);
+            throw new NodeStartException(
+                $"RaftQueue:Peer is \"{options.Peer}\", but the node cannot listen there: {exception.Message}",
+                exception
+            );
         }
     }
 
-    public static NodeOptions ToNodeOptions(ServerOptions options) => new()
-    {
-        ClusterId = options.ClusterId,
-        NodeId = new NodeId(options.NodeId),
-        DataDirectory = options.DataDirectory,
-        PeerListen = options.Peer,
-        HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
-        Join = options.Join,
-        Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
-        Shards = options.Shards,
-        HeartbeatMs = options.HeartbeatMs,
-        ElectionTimeoutMs = options.ElectionTimeoutMs,
-        Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,
-        MemoryBudgetMiB = options.MemoryBudgetMiB,
-        MaxPendingRequests = options.MaxPendingRequests,
-        MaxPendingBytes = (long)options.MaxPendingMiB << 20,
-        LeaderWaitMs = options.LeaderWaitMs,
-        RequestTimeoutMs = options.RequestTimeoutMs,
-        Settings = new ReplicatedSettings
+    public static NodeOptions ToNodeOptions(ServerOptions options) =>
+        new()
         {
-            StateHighWaterPages = options.MaxStateMiB * PagesPerMiB,
-            IdempotencyWindowMs = options.IdempotencyWindowMs,
-            MaxIdempotencyKeys = options.MaxIdempotencyKeys,
-            MaxQueues = MaxQueuesPerShard(options.MaxQueues, options.Shards),
-            DefaultKeepMs = options.DefaultKeepMs,
-            DefaultKeepDeadMs = options.DefaultKeepDeadMs,
-            DefaultKeepFinished = options.DefaultKeepFinished,
-            DefaultMaxAttempts = options.DefaultMaxAttempts,
-            DefaultLeaseMs = options.DefaultLeaseMs,
-        },
-    };
+            ClusterId = options.ClusterId,
+            NodeId = new NodeId(options.NodeId),
+            DataDirectory = options.DataDirectory,
+            PeerListen = options.Peer,
+            HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
+            Join = options.Join,
+            Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
+            Shards = options.Shards,
+            HeartbeatMs = options.HeartbeatMs,
+            ElectionTimeoutMs = options.ElectionTimeoutMs,
+            Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,
+            MemoryBudgetMiB = options.MemoryBudgetMiB,
+            MaxPendingRequests = options.MaxPendingRequests,
+            MaxPendingBytes = (long)options.MaxPendingMiB << 20,
+            LeaderWaitMs = options.LeaderWaitMs,
+            RequestTimeoutMs = options.RequestTimeoutMs,
+            Settings = new ReplicatedSettings
+            {
+                StateHighWaterPages = options.MaxStateMiB * PagesPerMiB,
+                IdempotencyWindowMs = options.IdempotencyWindowMs,
+                MaxIdempotencyKeys = options.MaxIdempotencyKeys,
+                MaxQueues = MaxQueuesPerShard(options.MaxQueues, options.Shards),
+                DefaultKeepMs = options.DefaultKeepMs,
+                DefaultKeepDeadMs = options.DefaultKeepDeadMs,
+                DefaultKeepFinished = options.DefaultKeepFinished,
+                DefaultMaxAttempts = options.DefaultMaxAttempts,
+                DefaultLeaseMs = options.DefaultLeaseMs,
+            },
+        };
 
     /// <summary>
     /// Returns the queue limit for one shard. Queues are assigned to shards by name, so each shard allows eight standard

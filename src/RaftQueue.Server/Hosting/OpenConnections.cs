@@ -30,7 +30,8 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     {
         get
         {
-            lock (_gate) return _all.Count;
+            lock (_gate)
+                return _all.Count;
         }
     }
 
@@ -51,7 +52,8 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         }
         finally
         {
-            lock (_gate) Remove(connection);
+            lock (_gate)
+                Remove(connection);
         }
     }
 
@@ -61,7 +63,8 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     /// </summary>
     public bool MayBeginWork(OpenConnection connection)
     {
-        if (!connection.IsExtra) return true;
+        if (!connection.IsExtra)
+            return true;
         OpenConnection? idle = null;
         lock (_gate)
         {
@@ -84,8 +87,10 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         lock (_gate)
         {
             connection.IsExtra = _all.Count - _extra >= maxConnections && !TryTakeIdle(extra: false, out idle);
-            if (connection.IsExtra && _extra >= Extra && !TryTakeIdle(extra: true, out idle)) return false;
-            if (connection.IsExtra) _extra++;
+            if (connection.IsExtra && _extra >= Extra && !TryTakeIdle(extra: true, out idle))
+                return false;
+            if (connection.IsExtra)
+                _extra++;
             _all.Add(connection);
         }
 
@@ -97,13 +102,16 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     private bool TryTakeIdle(bool extra, out OpenConnection? idle)
     {
         long before = clock.MonotonicMicroseconds - IdleMicroseconds;
-        idle = _all.Where(connection => connection.IsExtra == extra && connection.IdleSince <= before).MinBy(static connection => connection.IdleSince);
-        if (idle is not null) Remove(idle);
+        idle = _all.Where(connection => connection.IsExtra == extra && connection.IdleSince <= before)
+            .MinBy(static connection => connection.IdleSince);
+        if (idle is not null)
+            Remove(idle);
         return idle is not null;
     }
 
     private void Remove(OpenConnection connection)
     {
-        if (_all.Remove(connection) && connection.IsExtra) _extra--;
+        if (_all.Remove(connection) && connection.IsExtra)
+            _extra--;
     }
 }

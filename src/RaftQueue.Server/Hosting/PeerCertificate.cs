@@ -29,7 +29,8 @@ public sealed class PeerCertificate
         _contents = ReadContents();
         _tls = Load();
 
-        (string, string) File(string name, string what) => (name, settings.Text(name, $"a PEM file {what}", path => path.Length > 0));
+        (string, string) File(string name, string what) =>
+            (name, settings.Text(name, $"a PEM file {what}", path => path.Length > 0));
     }
 
     /// <summary>The most recent valid contents of the files.</summary>
@@ -41,21 +42,26 @@ public sealed class PeerCertificate
     {
         // Compare the contents, because Kubernetes secrets are symbolic links, whose modification time is meaningless.
         string[] contents = ReadContents();
-        if (contents.SequenceEqual(_contents, StringComparer.Ordinal)) return false;
+        if (contents.SequenceEqual(_contents, StringComparer.Ordinal))
+            return false;
         _contents = contents;
         _tls = Load();
         return true;
     }
 
-    private string[] ReadContents() => [.. _files.Select((file, index) => Try(index, () => System.IO.File.ReadAllText(file.Path)))];
+    private string[] ReadContents() =>
+        [.. _files.Select((file, index) => Try(index, () => System.IO.File.ReadAllText(file.Path)))];
 
     private PeerTls Load()
     {
         X509Certificate2Collection authorities = Try(2, () => All(_contents[2]));
         var tls = new PeerTls(Try(1, () => WithKey(_contents[0], _contents[1])), Try(0, () => All(_contents[0])), authorities);
-        if (tls.FindValidationError() is not { } fault) return tls;
+        if (tls.FindValidationError() is not { } fault)
+            return tls;
         throw new SettingsException(
-            $"{_settings.PathOf(_files[0].Name)} (\"{_files[0].Path}\") would not be trusted by other nodes with this {_settings.PathOf(_files[2].Name)}: {fault}");
+            $"{_settings.PathOf(_files[0].Name)} (\"{_files[0].Path}\") would not be trusted by other nodes with this "
+                + $"{_settings.PathOf(_files[2].Name)}: {fault}"
+        );
     }
 
     private T Try<T>(int file, Func<T> load)
@@ -64,10 +70,14 @@ public sealed class PeerCertificate
         {
             return load();
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
             (string name, string path) = _files[file];
-            throw new SettingsException($"{_settings.PathOf(name)} (\"{path}\") cannot be used: {exception.Message.ReplaceLineEndings(" ")}", exception);
+            throw new SettingsException(
+                $"{_settings.PathOf(name)} (\"{path}\") cannot be used: {exception.Message.ReplaceLineEndings(" ")}",
+                exception
+            );
         }
     }
 
@@ -81,8 +91,10 @@ public sealed class PeerCertificate
     private static X509Certificate2 WithKey(string certificatePem, string keyPem)
     {
         X509Certificate2 certificate = X509Certificate2.CreateFromPem(certificatePem, keyPem);
-        if (!OperatingSystem.IsWindows()) return certificate;
+        if (!OperatingSystem.IsWindows())
+            return certificate;
         // On Windows, TLS cannot use a key that exists only in memory.
-        using (certificate) return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
+        using (certificate)
+            return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
 }

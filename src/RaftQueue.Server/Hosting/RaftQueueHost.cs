@@ -27,13 +27,24 @@ public sealed class RaftQueueHost : IAsyncDisposable
     private readonly Lock _stopGate = new();
     private Task? _stopped;
 
-    private RaftQueueHost(WebApplication app, ServerContext server, FaktoryListener faktory, TaskCompletionSource<Exception?> ended)
+    private RaftQueueHost(
+        WebApplication app,
+        ServerContext server,
+        FaktoryListener faktory,
+        TaskCompletionSource<Exception?> ended
+    )
     {
         _app = app;
         _server = server;
         _faktory = faktory;
         _ended = ended;
-        Uri[] addresses = [.. app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Select(static address => new Uri(address))];
+        Uri[] addresses =
+        [
+            .. app
+                .Services.GetRequiredService<IServer>()
+                .Features.Get<IServerAddressesFeature>()!
+                .Addresses.Select(static address => new Uri(address)),
+        ];
         Address = addresses[0];
         FaktoryAddress = addresses.Length > 1 ? addresses[1].Authority : null;
     }
@@ -53,7 +64,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     internal ServerContext Server => _server;
 
     /// <summary>All mapped routes, exposed for tests.</summary>
-    internal IEnumerable<RouteEndpoint> Routes => _app.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
+    internal IEnumerable<RouteEndpoint> Routes =>
+        _app.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
 
     internal OpenConnections Connections => _server.Connections;
 
@@ -92,15 +104,18 @@ public sealed class RaftQueueHost : IAsyncDisposable
             await ListenAsync(app, options).ConfigureAwait(false);
             var host = new RaftQueueHost(app, server, faktory, ended);
             ServerLog.Listening(logger, host.Address.ToString());
-            if (host.FaktoryAddress is { } address) ServerLog.ListeningForFaktory(logger, address);
+            if (host.FaktoryAddress is { } address)
+                ServerLog.ListeningForFaktory(logger, address);
             _ = host.WatchAsync();
             _ = host.WatchRemovalAsync();
-            if (options.PeerTls is { } certificate) _ = host.WatchCertificateAsync(certificate);
+            if (options.PeerTls is { } certificate)
+                _ = host.WatchCertificateAsync(certificate);
             return host;
         }
         catch
         {
-            if (node is not null) await node.StopAsync(TimeSpan.Zero).ConfigureAwait(false);
+            if (node is not null)
+                await node.StopAsync(TimeSpan.Zero).ConfigureAwait(false);
             await app.DisposeAsync().ConfigureAwait(false);
             throw;
         }
@@ -126,7 +141,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     /// </summary>
     public Task StopAsync(string reason)
     {
-        lock (_stopGate) return _stopped ??= StopOnceAsync(reason);
+        lock (_stopGate)
+            return _stopped ??= StopOnceAsync(reason);
     }
 
     public async ValueTask DisposeAsync() => await StopAsync("disposed").ConfigureAwait(false);
@@ -135,18 +151,32 @@ public sealed class RaftQueueHost : IAsyncDisposable
     {
         string version = typeof(RaftQueueHost).Assembly.GetName().Version?.ToString(3) ?? "";
         ServerLog.Starting(
-            logger, version, options.NodeId, options.ClusterId, options.Shards, options.DataDirectory, options.Http.Text, options.Peer);
-        if (options.QuorumMemory) ServerLog.DurabilityMemory(logger);
-        else ServerLog.DurabilityFsync(logger);
-        if (options.AdminToken is not null) return;
-        if (!options.Http.IsLoopback) ServerLog.Anonymous(logger, options.Http.Text);
-        if (options.Faktory is { IsLoopback: false } faktory) ServerLog.Anonymous(logger, faktory.Text);
+            logger,
+            version,
+            options.NodeId,
+            options.ClusterId,
+            options.Shards,
+            options.DataDirectory,
+            options.Http.Text,
+            options.Peer
+        );
+        if (options.QuorumMemory)
+            ServerLog.DurabilityMemory(logger);
+        else
+            ServerLog.DurabilityFsync(logger);
+        if (options.AdminToken is not null)
+            return;
+        if (!options.Http.IsLoopback)
+            ServerLog.Anonymous(logger, options.Http.Text);
+        if (options.Faktory is { IsLoopback: false } faktory)
+            ServerLog.Anonymous(logger, faktory.Text);
     }
 
     private async Task WatchAsync()
     {
         Exception? failure = await Node.Completion.ConfigureAwait(false);
-        if (failure is not null) ServerLog.NodeFailed(_server.Logger, failure, failure.Message);
+        if (failure is not null)
+            ServerLog.NodeFailed(_server.Logger, failure, failure.Message);
         _ended.TrySetResult(failure);
     }
 
@@ -175,7 +205,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
         {
             try
             {
-                if (certificate.TryRenew()) ServerLog.CertificateRenewed(_server.Logger, certificate.Tls.ExpiresAt);
+                if (certificate.TryRenew())
+                    ServerLog.CertificateRenewed(_server.Logger, certificate.Tls.ExpiresAt);
             }
             catch (SettingsException exception)
             {

@@ -19,7 +19,8 @@ public static class RaftQueueRestore
             Console.Out.WriteLine(Restore(file, SettingsReader.Read(ConfigurationSources.Build(args), listens: false)));
             return 0;
         }
-        catch (Exception exception) when (exception is SettingsException or NodeStartException or IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is SettingsException or NodeStartException or IOException or UnauthorizedAccessException)
         {
             Console.Error.WriteLine($"raftqueue: {exception.Message.ReplaceLineEndings(" ")}");
             return exception is SettingsException or NodeStartException ? 2 : 1;
@@ -28,25 +29,46 @@ public static class RaftQueueRestore
 
     private static string Restore(string file, ServerOptions options)
     {
-        if (options.Join) throw new SettingsException("RaftQueue:Join is \"True\"; remove it and list all nodes of the new cluster in Members, because they start the cluster together.");
+        if (options.Join)
+            throw new SettingsException(
+                "RaftQueue:Join is \"True\"; remove it and list all nodes of the new cluster in Members, "
+                    + "because they start the cluster together."
+            );
         string directory = options.DataDirectory;
-        bool isEmpty = !Directory.Exists(directory) || Directory.EnumerateFileSystemEntries(directory).All(entry => Path.GetFileName(entry) == "lost+found");
-        if (!isEmpty) throw new NodeStartException($"DataDirectory '{directory}' is not empty; nothing was changed. Move it aside or choose another directory.");
+        bool isEmpty =
+            !Directory.Exists(directory)
+            || Directory.EnumerateFileSystemEntries(directory).All(entry => Path.GetFileName(entry) == "lost+found");
+        if (!isEmpty)
+            throw new NodeStartException(
+                $"DataDirectory '{directory}' is not empty; nothing was changed. Move it aside or choose another directory."
+            );
         using BackupFile backup = BackupFile.Open(file);
-        long jobs = BackupRestore.Run(backup, NodeStartup.ToNodeOptions(options), SystemDisk.Create(), new SystemClock(), new SystemRandomSource());
+        long jobs = BackupRestore.Run(
+            backup,
+            NodeStartup.ToNodeOptions(options),
+            SystemDisk.Create(),
+            new SystemClock(),
+            new SystemRandomSource()
+        );
         DateTimeOffset taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);
-        string next = options.Members.Count == 1 ? "Start it."
-            : $"Run this with the same file for each of the nodes {string.Join(", ", options.Members.Select(member => member.Id))}, then start them.";
+        string next =
+            options.Members.Count == 1
+                ? "Start it."
+                : $"Run this with the same file for each of the nodes "
+                    + $"{string.Join(", ", options.Members.Select(member => member.Id))}, then start them.";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"restored {jobs} jobs of cluster '{backup.ClusterId}' as of {taken:yyyy-MM-dd HH:mm:ss} UTC, {Age(DateTimeOffset.UtcNow - taken)} ago, for node {options.NodeId} into {directory}. {next}");
+            $"restored {jobs} jobs of cluster '{backup.ClusterId}' as of {taken:yyyy-MM-dd HH:mm:ss} UTC, "
+                + $"{Age(DateTimeOffset.UtcNow - taken)} ago, for node {options.NodeId} into {directory}. {next}"
+        );
     }
 
-    private static string Age(TimeSpan age) => age switch
-    {
-        { TotalMinutes: < 2 } => $"{Math.Max(0, (int)age.TotalSeconds)} s",
-        { TotalHours: < 2 } => $"{(int)age.TotalMinutes} min",
-        { TotalDays: < 2 } => $"{(int)age.TotalHours} h",
-        _ => $"{(int)age.TotalDays} days",
-    };
+    private static string Age(TimeSpan age) =>
+        age switch
+        {
+            { TotalMinutes: < 2 } => $"{Math.Max(0, (int)age.TotalSeconds)} s",
+            { TotalHours: < 2 } => $"{(int)age.TotalMinutes} min",
+            { TotalDays: < 2 } => $"{(int)age.TotalHours} h",
+            _ => $"{(int)age.TotalDays} days",
+        };
 }

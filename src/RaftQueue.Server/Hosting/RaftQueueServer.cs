@@ -18,8 +18,8 @@ public static class RaftQueueServer
 
     /// <summary>
     /// Runs until a signal arrives, <paramref name="stop"/> is canceled or the node stops. Returns the exit code: 0 after a
-    /// requested stop, 1 on failure, <see cref="NeedsRestart"/> if a restart is needed, or 2 for an invalid setting, another node's
-    /// data directory or a node that is already running. Errors are printed as one line on standard error.
+    /// requested stop, 1 on failure, <see cref="NeedsRestart"/> if a restart is needed, or 2 for an invalid setting, another
+    /// node's data directory or a node that is already running. Errors are printed as one line on standard error.
     /// </summary>
     /// <param name="args"><c>--config FILE</c> and settings (<c>--RaftQueue:NodeId=2</c>).</param>
     public static async Task<int> RunAsync(string[] args, CancellationToken stop)
@@ -49,12 +49,18 @@ public static class RaftQueueServer
         await Task.WhenAny(stopRequest, host.Ended).ConfigureAwait(false);
         if (!stopRequest.IsCompleted && await host.Ended.ConfigureAwait(false) is { } reason)
         {
-            if (reason is NodeStartException) return await ExitAsync(UsageError, reason.Message).ConfigureAwait(false);
+            if (reason is NodeStartException)
+                return await ExitAsync(UsageError, reason.Message).ConfigureAwait(false);
             // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
-            return await ExitAsync(NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed, $"the node failed and is stopping: {reason.Message}").ConfigureAwait(false);
+            return await ExitAsync(
+                    NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed,
+                    $"the node failed and is stopping: {reason.Message}"
+                )
+                .ConfigureAwait(false);
         }
 
-        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest.ConfigureAwait(false) : RemovedReason).ConfigureAwait(false);
+        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest.ConfigureAwait(false) : RemovedReason)
+            .ConfigureAwait(false);
         return Done;
     }
 

@@ -32,31 +32,34 @@ internal static class SettingsReader
         HttpAddress http = ReadHttp(settings);
         HttpAddress? faktory = ReadFaktory(settings, http);
         string? adminToken = settings.Secret("AdminToken", AdminToken.Rule, AdminToken.IsValid);
-        ServerOptions options = settings.Fill(new ServerOptions
-        {
-            ClusterId = settings.Text("ClusterId", NameRule, IsName),
-            NodeId = settings.Integer("NodeId", 1, int.MaxValue),
-            DataDirectory = settings.Text("DataDirectory", "a directory", path => path.Length > 0),
-            Http = http,
-            Faktory = faktory,
-            FaktoryPassword = faktory is null || adminToken is null ? null : new FaktoryPassword(adminToken),
-            Peer = settings.Text("Peer", PeerRule, IsHostAndPort),
-            PeerTls = settings.Has("PeerTls") ? new PeerCertificate(settings.Section("PeerTls")) : null,
-            ClusterSecret = ReadClusterSecret(settings),
-            AdminToken = adminToken is null ? null : new AdminToken(adminToken),
-            AllowAnonymous = settings.Bool("AllowAnonymous", defaultValue: false),
-            AllowedHosts = ReadAllowedHosts(settings),
-            TrustedProxies = ReadProxies(settings),
-            Members = ReadMembers(settings),
-            Join = settings.Bool("Join", defaultValue: false),
-            HeartbeatMs = heartbeat,
-            ElectionTimeoutMs = settings.Integer("ElectionTimeoutMs", 3 * heartbeat, 120_000, Math.Max(300, 3 * heartbeat)),
-            QuorumMemory = ReadDurability(settings),
-            HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
-            Limits = settings.Section("Limits").FillAll(new RequestLimits()),
-        });
+        ServerOptions options = settings.Fill(
+            new ServerOptions
+            {
+                ClusterId = settings.Text("ClusterId", NameRule, IsName),
+                NodeId = settings.Integer("NodeId", 1, int.MaxValue),
+                DataDirectory = settings.Text("DataDirectory", "a directory", path => path.Length > 0),
+                Http = http,
+                Faktory = faktory,
+                FaktoryPassword = faktory is null || adminToken is null ? null : new FaktoryPassword(adminToken),
+                Peer = settings.Text("Peer", PeerRule, IsHostAndPort),
+                PeerTls = settings.Has("PeerTls") ? new PeerCertificate(settings.Section("PeerTls")) : null,
+                ClusterSecret = ReadClusterSecret(settings),
+                AdminToken = adminToken is null ? null : new AdminToken(adminToken),
+                AllowAnonymous = settings.Bool("AllowAnonymous", defaultValue: false),
+                AllowedHosts = ReadAllowedHosts(settings),
+                TrustedProxies = ReadProxies(settings),
+                Members = ReadMembers(settings),
+                Join = settings.Bool("Join", defaultValue: false),
+                HeartbeatMs = heartbeat,
+                ElectionTimeoutMs = settings.Integer("ElectionTimeoutMs", 3 * heartbeat, 120_000, Math.Max(300, 3 * heartbeat)),
+                QuorumMemory = ReadDurability(settings),
+                HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
+                Limits = settings.Section("Limits").FillAll(new RequestLimits()),
+            }
+        );
         settings.RefuseUnknown();
-        if (listens) CheckAccessControl(settings, options);
+        if (listens)
+            CheckAccessControl(settings, options);
         CheckConsistency(settings, options);
         Certificate.Check(configuration, options.Http);
         return options;
@@ -67,14 +70,19 @@ internal static class SettingsReader
     {
         foreach (IConfigurationSection section in configuration.GetChildren())
         {
-            if (TopLevel.Contains(section.Key, StringComparer.OrdinalIgnoreCase)) continue;
-            throw new SettingsException($"{section.Key}{SettingsSection.FormatValue(section)} in {source} is not a setting; the valid sections are {string.Join(", ", TopLevel)}.");
+            if (TopLevel.Contains(section.Key, StringComparer.OrdinalIgnoreCase))
+                continue;
+            throw new SettingsException(
+                $"{section.Key}{SettingsSection.FormatValue(section)} in {source} is not a setting; "
+                    + $"the valid sections are {string.Join(", ", TopLevel)}."
+            );
         }
     }
 
     private static HttpAddress ReadHttp(SettingsSection settings)
     {
-        const string Rule = "http://ADDRESS:PORT or https://ADDRESS:PORT with an IP address, localhost or * (any), such as http://127.0.0.1:8080";
+        const string Rule =
+            "http://ADDRESS:PORT or https://ADDRESS:PORT with an IP address, localhost or * (any), such as http://127.0.0.1:8080";
         return HttpAddress.TryParse(settings.Text("Http", Rule, text => HttpAddress.TryParse(text) is not null))!;
     }
 
@@ -86,7 +94,9 @@ internal static class SettingsReader
         return text.Length == 0 ? null : Parse(text)! with { Text = text };
 
         HttpAddress? Parse(string text) =>
-            IsHostAndPort(text.Replace("*:", "0.0.0.0:", StringComparison.Ordinal)) ? HttpAddress.TryParse($"{(http.IsHttps ? "https" : "http")}://{text}") : null;
+            IsHostAndPort(text.Replace("*:", "0.0.0.0:", StringComparison.Ordinal))
+                ? HttpAddress.TryParse($"{(http.IsHttps ? "https" : "http")}://{text}")
+                : null;
     }
 
     private static ClusterSecret? ReadClusterSecret(SettingsSection settings)
@@ -94,8 +104,14 @@ internal static class SettingsReader
         const string Rule = "16 characters or more, such as the output of 'openssl rand -hex 32', and the same on all nodes";
         string? secret = settings.Secret("ClusterSecret", Rule, static text => text.Length >= 16);
         string? previous = settings.Secret("PreviousClusterSecret", Rule, static text => text.Length >= 16);
-        if (secret is not null) return new ClusterSecret(secret, previous);
-        return previous is null ? null : throw new SettingsException($"{settings.PathOf("ClusterSecret")} is missing; it is required if {settings.PathOf("PreviousClusterSecret")} is set.");
+        if (secret is not null)
+            return new ClusterSecret(secret, previous);
+        return previous is null
+            ? null
+            : throw new SettingsException(
+                $"{settings.PathOf("ClusterSecret")} is missing; "
+                    + $"it is required if {settings.PathOf("PreviousClusterSecret")} is set."
+            );
     }
 
     private static string[] ReadAllowedHosts(SettingsSection settings)
@@ -103,9 +119,12 @@ internal static class SettingsReader
         const string Rule = "comma-separated host names, such as queue.example.org, *.example.org; or * for all";
         return Hosts(settings.Text("AllowedHosts", Rule, text => Hosts(text).All(IsHost), defaultValue: ""));
 
-        static string[] Hosts(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        static string[] Hosts(string text) =>
+            text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-        static bool IsHost(string host) => host == "*" || Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) != UriHostNameType.Unknown;
+        static bool IsHost(string host) =>
+            host == "*"
+            || Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) != UriHostNameType.Unknown;
     }
 
     private static List<IPNetwork> ReadProxies(SettingsSection settings)
@@ -120,29 +139,38 @@ internal static class SettingsReader
         var networks = new List<IPNetwork>();
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            string cidr = part.Contains('/') ? part : part.Contains(':') ? $"{part}/128" : $"{part}/32";
-            if (!IPNetwork.TryParse(cidr, out IPNetwork network)) return null;
+            string cidr =
+                part.Contains('/') ? part
+                : part.Contains(':') ? $"{part}/128"
+                : $"{part}/32";
+            if (!IPNetwork.TryParse(cidr, out IPNetwork network))
+                return null;
             networks.Add(network);
         }
 
         return networks;
     }
 
-    private static bool ReadDurability(SettingsSection settings) => settings.Text(
-        "Durability",
-        "quorum-fsync or quorum-memory",
-        text => text is "quorum-fsync" or "quorum-memory",
-        "quorum-fsync") == "quorum-memory";
+    private static bool ReadDurability(SettingsSection settings) =>
+        settings.Text(
+            "Durability",
+            "quorum-fsync or quorum-memory",
+            text => text is "quorum-fsync" or "quorum-memory",
+            "quorum-fsync"
+        ) == "quorum-memory";
 
     private static List<MemberSetting> ReadMembers(SettingsSection settings)
     {
         var members = new List<MemberSetting>();
         foreach (SettingsSection item in settings.Items("Members", MembersRule))
         {
-            members.Add(new MemberSetting(
-                item.Integer("Id", 1, int.MaxValue),
-                item.Text("Peer", PeerRule, IsHostAndPort),
-                item.Text("Http", HttpRule, IsHttpUrl)));
+            members.Add(
+                new MemberSetting(
+                    item.Integer("Id", 1, int.MaxValue),
+                    item.Text("Peer", PeerRule, IsHostAndPort),
+                    item.Text("Http", HttpRule, IsHttpUrl)
+                )
+            );
             item.RefuseUnknown();
         }
 
@@ -153,24 +181,36 @@ internal static class SettingsReader
     private static void CheckAccessControl(SettingsSection settings, ServerOptions options)
     {
         CheckAccessControl(settings, options, "Http", options.Http, "http://127.0.0.1:8080");
-        if (options.Faktory is not null) CheckAccessControl(settings, options, "Faktory", options.Faktory, "127.0.0.1:7419");
+        if (options.Faktory is not null)
+            CheckAccessControl(settings, options, "Faktory", options.Faktory, "127.0.0.1:7419");
 
         if (!IsLoopback(options.Peer) && options.ClusterSecret is null && options.PeerTls is null)
         {
             throw new SettingsException(
                 $"{settings.PathOf("Peer")} is \"{options.Peer}\", where others can impersonate a node; "
-                + $"set {settings.PathOf("ClusterSecret")} to the same secret on all nodes, or configure certificates in {settings.PathOf("PeerTls")}, "
-                + "or use a loopback address such as 127.0.0.1:9090.");
+                    + $"set {settings.PathOf("ClusterSecret")} to the same secret on all nodes, "
+                    + $"or configure certificates in {settings.PathOf("PeerTls")}, "
+                    + "or use a loopback address such as 127.0.0.1:9090."
+            );
         }
     }
 
-    private static void CheckAccessControl(SettingsSection settings, ServerOptions options, string name, HttpAddress address, string example)
+    private static void CheckAccessControl(
+        SettingsSection settings,
+        ServerOptions options,
+        string name,
+        HttpAddress address,
+        string example
+    )
     {
-        if (address.IsLoopback || options.AdminToken is not null || options.AllowAnonymous) return;
+        if (address.IsLoopback || options.AdminToken is not null || options.AllowAnonymous)
+            return;
         throw new SettingsException(
             $"{settings.PathOf(name)} is \"{address.Text}\", which others can reach without a token; "
-            + $"set {settings.PathOf("AdminToken")} to a secret, or {settings.PathOf("AllowAnonymous")} to true to give every client full access, "
-            + $"or use a loopback address such as {example}.");
+                + $"set {settings.PathOf("AdminToken")} to a secret, "
+                + $"or {settings.PathOf("AllowAnonymous")} to true to give every client full access, "
+                + $"or use a loopback address such as {example}."
+        );
     }
 
     private static void CheckConsistency(SettingsSection settings, ServerOptions options)
@@ -178,32 +218,45 @@ internal static class SettingsReader
         if (options.MemoryBudgetMiB < 2 * NodeOptions.ShardMiB * options.Shards)
         {
             throw new SettingsException(
-                $"{settings.PathOf("MemoryBudgetMiB")} is {options.MemoryBudgetMiB}; it must be at least {2 * NodeOptions.ShardMiB} for each of the {options.Shards} shards.");
+                $"{settings.PathOf("MemoryBudgetMiB")} is {options.MemoryBudgetMiB}; "
+                    + $"it must be at least {2 * NodeOptions.ShardMiB} for each of the {options.Shards} shards."
+            );
         }
 
         if (options.Members.Count is 0 or > NodeOptions.MaxMembers)
         {
-            throw new SettingsException($"{settings.PathOf("Members")} has {options.Members.Count} members; it must be {MembersRule} with 1 to {NodeOptions.MaxMembers} members.");
+            throw new SettingsException(
+                $"{settings.PathOf("Members")} has {options.Members.Count} members; "
+                    + $"it must be {MembersRule} with 1 to {NodeOptions.MaxMembers} members."
+            );
         }
 
         for (int i = 0; i < options.Members.Count; i++)
         {
             MemberSetting member = options.Members[i];
             MemberSetting? other = options.Members.Take(i).FirstOrDefault(m => m.Id == member.Id || m.Peer == member.Peer);
-            if (other is null) continue;
+            if (other is null)
+                continue;
             string which = other.Id == member.Id ? $"Id is \"{member.Id}\"" : $"Peer is \"{member.Peer}\"";
-            throw new SettingsException($"{settings.PathOf($"Members:{i}")}:{which}, the same as another member's; each must be unique.");
+            throw new SettingsException(
+                $"{settings.PathOf($"Members:{i}")}:{which}, the same as another member's; each must be unique."
+            );
         }
 
         if (options.Join && options.Members.All(member => member.Id == options.NodeId))
         {
-            throw new SettingsException($"{settings.PathOf("Join")} is \"true\"; {settings.PathOf("Members")} must name the nodes of the cluster that this one is to join.");
+            throw new SettingsException(
+                $"{settings.PathOf("Join")} is \"true\"; {settings.PathOf("Members")} must name the nodes of the "
+                    + $"cluster that this one is to join."
+            );
         }
 
         if (!options.Join && options.Members.All(member => member.Id != options.NodeId))
         {
             string ids = string.Join(", ", options.Members.Select(member => member.Id));
-            throw new SettingsException($"{settings.PathOf("NodeId")} is \"{options.NodeId}\"; it must be one of the members' ids ({ids}).");
+            throw new SettingsException(
+                $"{settings.PathOf("NodeId")} is \"{options.NodeId}\"; it must be one of the members' ids ({ids})."
+            );
         }
     }
 
@@ -212,14 +265,21 @@ internal static class SettingsReader
     internal static bool IsHostAndPort(string text)
     {
         int colon = text.LastIndexOf(':');
-        if (colon < 1 || !int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out int port)) return false;
+        if (colon < 1 || !int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out int port))
+            return false;
         string host = text[..colon];
         bool isV6 = host.StartsWith('[') && host.EndsWith(']');
-        return port <= 65_535 && Uri.CheckHostName(isV6 ? host[1..^1] : host) != UriHostNameType.Unknown && (isV6 || !host.Contains(':'));
+        return port <= 65_535
+            && Uri.CheckHostName(isV6 ? host[1..^1] : host) != UriHostNameType.Unknown
+            && (isV6 || !host.Contains(':'));
     }
 
     private static bool IsLoopback(string peer) =>
-        HostAndPort.TryParse(peer, out HostAndPort parsed) && (parsed.Host == "localhost" || (IPAddress.TryParse(parsed.Host, out IPAddress? address) && IPAddress.IsLoopback(address)));
+        HostAndPort.TryParse(peer, out HostAndPort parsed)
+        && (
+            parsed.Host == "localhost"
+            || (IPAddress.TryParse(parsed.Host, out IPAddress? address) && IPAddress.IsLoopback(address))
+        );
 
     internal static bool IsHttpUrl(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri.Scheme is "http" or "https" && uri.PathAndQuery == "/";

@@ -21,7 +21,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     public string Text(string name, string expected, Predicate<string> isValid, string? defaultValue = null)
     {
         string? value = Scalar(name, expected) ?? defaultValue;
-        if (value is null) throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
+        if (value is null)
+            throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
         return isValid(value) ? value : throw Invalid(name, value, expected);
     }
 
@@ -29,7 +30,9 @@ internal sealed class SettingsSection(IConfigurationSection section)
     public string? Secret(string name, string expected, Predicate<string> isValid)
     {
         string? value = Scalar(name, expected);
-        return value is null || isValid(value) ? value : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {expected}.");
+        return value is null || isValid(value)
+            ? value
+            : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {expected}.");
     }
 
     public int Integer(string name, int min, int max, int? defaultValue = null) => (int)Long(name, min, max, defaultValue);
@@ -38,7 +41,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         string expected = $"an integer from {min} to {max}";
         string? value = Scalar(name, expected);
-        if (value is null) return defaultValue ?? throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
+        if (value is null)
+            return defaultValue ?? throw new SettingsException($"{PathOf(name)} is missing; it must be {expected}.");
         bool isNumber = long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number);
         return isNumber && number >= min && number <= max ? number : throw Invalid(name, value, expected);
     }
@@ -52,7 +56,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         foreach (PropertyInfo property in typeof(T).GetProperties())
         {
-            if (property.GetCustomAttribute<RangeAttribute>() is not { } range) continue;
+            if (property.GetCustomAttribute<RangeAttribute>() is not { } range)
+                continue;
             long number = Long(property.Name, ToLong(range.Minimum), ToLong(range.Maximum), ToLong(property.GetValue(options)));
             property.SetValue(options, Convert.ChangeType(number, property.PropertyType, CultureInfo.InvariantCulture));
         }
@@ -74,7 +79,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     public bool Bool(string name, bool defaultValue)
     {
         string? value = Scalar(name, "true or false");
-        if (value is null) return defaultValue;
+        if (value is null)
+            return defaultValue;
         return bool.TryParse(value, out bool flag) ? flag : throw Invalid(name, value, "true or false");
     }
 
@@ -83,7 +89,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         _known.Add(name);
         IConfigurationSection child = section.GetSection(name);
-        if (child.Value is { Length: > 0 } value) throw Invalid(name, value, "a section with nested settings");
+        if (child.Value is { Length: > 0 } value)
+            throw Invalid(name, value, "a section with nested settings");
         return new SettingsSection(child);
     }
 
@@ -92,7 +99,8 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         _known.Add(name);
         IConfigurationSection child = section.GetSection(name);
-        if (child.Value is { Length: > 0 } value) throw Invalid(name, value, expected);
+        if (child.Value is { Length: > 0 } value)
+            throw Invalid(name, value, expected);
         var items = child.GetChildren().ToList();
         foreach (IConfigurationSection item in items)
         {
@@ -100,13 +108,17 @@ internal sealed class SettingsSection(IConfigurationSection section)
                 throw new SettingsException($"{item.Path} is not a setting; {PathOf(name)} is {expected}.");
         }
 
-        return [.. items.OrderBy(item => int.Parse(item.Key, CultureInfo.InvariantCulture)).Select(item => new SettingsSection(item))];
+        return
+        [
+            .. items.OrderBy(item => int.Parse(item.Key, CultureInfo.InvariantCulture)).Select(item => new SettingsSection(item)),
+        ];
     }
 
     /// <summary>Marks settings as known because another component reads them.</summary>
     public void Allow(params ReadOnlySpan<string> names)
     {
-        foreach (string name in names) _known.Add(name);
+        foreach (string name in names)
+            _known.Add(name);
     }
 
     /// <summary>Rejects any setting that was not read. Call this after the last setting.</summary>
@@ -114,23 +126,30 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         foreach (IConfigurationSection child in section.GetChildren())
         {
-            if (_known.Contains(child.Key)) continue;
-            throw new SettingsException($"{child.Path}{FormatValue(child)} is not a setting; the valid settings in {section.Path} are {string.Join(", ", _known)}.");
+            if (_known.Contains(child.Key))
+                continue;
+            throw new SettingsException(
+                $"{child.Path}{FormatValue(child)} is not a setting; "
+                    + $"the valid settings in {section.Path} are {string.Join(", ", _known)}."
+            );
         }
     }
 
     /// <summary>Formats the value of an unknown setting for an error message, unless it may be a secret.</summary>
-    public static string FormatValue(IConfigurationSection setting) => setting.Value is { } value && !IsSecret(setting.Path) ? $" (\"{value}\")" : "";
+    public static string FormatValue(IConfigurationSection setting) =>
+        setting.Value is { } value && !IsSecret(setting.Path) ? $" (\"{value}\")" : "";
 
     /// <summary>
     /// Returns whether a name suggests a token, password or secret. Errors never show such a value, even if the setting is
     /// misplaced.
     /// </summary>
     public static bool IsSecret(string name) =>
-        name.Contains("Token", StringComparison.OrdinalIgnoreCase) || name.Contains("Password", StringComparison.OrdinalIgnoreCase)
+        name.Contains("Token", StringComparison.OrdinalIgnoreCase)
+        || name.Contains("Password", StringComparison.OrdinalIgnoreCase)
         || name.Contains("Secret", StringComparison.OrdinalIgnoreCase);
 
-    public SettingsException Invalid(string name, string value, string expected) => new($"{PathOf(name)} is \"{value}\"; it must be {expected}.");
+    public SettingsException Invalid(string name, string value, string expected) =>
+        new($"{PathOf(name)} is \"{value}\"; it must be {expected}.");
 
     private IConfigurationSection? Find(string name) =>
         section.GetChildren().FirstOrDefault(child => string.Equals(child.Key, name, StringComparison.OrdinalIgnoreCase));
@@ -139,8 +158,10 @@ internal sealed class SettingsSection(IConfigurationSection section)
     {
         _known.Add(name);
         IConfigurationSection? found = Find(name);
-        if (found is null) return null;
-        if (found.GetChildren().Any()) throw new SettingsException($"{PathOf(name)} is a section or a list; it must be {expected}.");
+        if (found is null)
+            return null;
+        if (found.GetChildren().Any())
+            throw new SettingsException($"{PathOf(name)} is a section or a list; it must be {expected}.");
         return found.Value ?? "";
     }
 }

@@ -15,7 +15,8 @@ internal static partial class ThreadWeight
     /// <summary>Reduces the calling thread's CPU share to a third.</summary>
     public static void Lower()
     {
-        if (Platform.IsLinux) _ = Nice(OneThird);
+        if (Platform.IsLinux)
+            _ = Nice(OneThird);
     }
 
     [SupportedOSPlatform("linux")]

@@ -25,12 +25,21 @@ internal static class WebHosting
     private const int MaxHeaders = 100;
 
     /// <summary>Builds everything except the routes, which need the node.</summary>
-    public static WebApplication Build(ServerOptions options, IConfiguration configuration, OpenConnections connections, FaktoryListener faktory)
+    public static WebApplication Build(
+        ServerOptions options,
+        IConfiguration configuration,
+        OpenConnections connections,
+        FaktoryListener faktory
+    )
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "RaftQueue.Server" });
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "RaftQueue.Server" }
+        );
         IConfigurationSection logging = configuration.GetSection("Logging");
-        if (logging.Exists()) builder.Logging.AddConfiguration(logging);
-        else builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
+        if (logging.Exists())
+            builder.Logging.AddConfiguration(logging);
+        else
+            builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
         // Configure this before adding the console, so that the Logging:Console settings override it.
         builder.Services.Configure<SimpleConsoleFormatterOptions>(console =>
         {
@@ -58,14 +67,16 @@ internal static class WebHosting
         {
             Configure(kestrel, options, connections);
             Listen(kestrel, options.Http, configuration);
-            if (options.Faktory is { } address) Listen(kestrel, address, configuration, faktory.ServeAsync);
+            if (options.Faktory is { } address)
+                Listen(kestrel, address, configuration, faktory.ServeAsync);
         });
         return builder.Build();
     }
 
     public static void MapRoutes(WebApplication app, ServerContext server)
     {
-        if (server.Options.TrustedProxies.Count > 0) app.UseForwardedHeaders(ForwardedBy(server.Options.TrustedProxies));
+        if (server.Options.TrustedProxies.Count > 0)
+            app.UseForwardedHeaders(ForwardedBy(server.Options.TrustedProxies));
         SqsEndpoint.Map(app, server);
         RequestHandler.UseForUnmatchedRoutes(app, server);
         JobEndpoints.Map(app, server);
@@ -91,10 +102,14 @@ internal static class WebHosting
 
     private static ForwardedHeadersOptions ForwardedBy(IReadOnlyList<System.Net.IPNetwork> proxies)
     {
-        var options = new ForwardedHeadersOptions { ForwardedHeaders = ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto };
+        var options = new ForwardedHeadersOptions
+        {
+            ForwardedHeaders = ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto,
+        };
         options.KnownProxies.Clear(); // trust loopback only if it is configured
         options.KnownIPNetworks.Clear();
-        foreach (System.Net.IPNetwork proxy in proxies) options.KnownIPNetworks.Add(proxy);
+        foreach (System.Net.IPNetwork proxy in proxies)
+            options.KnownIPNetworks.Add(proxy);
         return options;
     }
 
@@ -108,8 +123,10 @@ internal static class WebHosting
         kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
         kestrel.Limits.MaxRequestHeaderCount = MaxHeaders;
         kestrel.Limits.MaxRequestBodySize = null; // the endpoints enforce this limit and return a descriptive error
-        kestrel.Limits.MinRequestBodyDataRate =
-            new MinDataRate(limits.MinBodyBytesPerSecond, TimeSpan.FromMilliseconds(limits.BodyGraceMs));
+        kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(
+            limits.MinBodyBytesPerSecond,
+            TimeSpan.FromMilliseconds(limits.BodyGraceMs)
+        );
         kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(limits.KeepAliveMs);
         kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromMilliseconds(limits.HeadersTimeoutMs);
         kestrel.ConfigureEndpointDefaults(endpoint =>
@@ -122,15 +139,24 @@ internal static class WebHosting
     /// <summary>Adds a listen address.</summary>
     /// <param name="configuration">Provides the certificate.</param>
     /// <param name="handler">The handler for connections that do not use HTTP.</param>
-    private static void Listen(KestrelServerOptions kestrel, HttpAddress address, IConfiguration configuration, ConnectionDelegate? handler = null)
+    private static void Listen(
+        KestrelServerOptions kestrel,
+        HttpAddress address,
+        IConfiguration configuration,
+        ConnectionDelegate? handler = null
+    )
     {
-        if (address.Address is null && address.Port != 0) kestrel.ListenLocalhost(address.Port, Configure);
-        else kestrel.Listen(address.Address ?? IPAddress.Loopback, address.Port, Configure);
+        if (address.Address is null && address.Port != 0)
+            kestrel.ListenLocalhost(address.Port, Configure);
+        else
+            kestrel.Listen(address.Address ?? IPAddress.Loopback, address.Port, Configure);
 
         void Configure(ListenOptions listen)
         {
-            if (address.IsHttps) Certificate.Use(listen, configuration);
-            if (handler is not null) listen.Use(_ => handler);
+            if (address.IsHttps)
+                Certificate.Use(listen, configuration);
+            if (handler is not null)
+                listen.Use(_ => handler);
         }
     }
 

@@ -9,7 +9,8 @@ namespace RaftQueue.Server.Http;
 public sealed class AdminToken
 {
     /// <summary>Describes a valid token: text that fits in an Authorization header (RFC 6750) and is too long to guess.</summary>
-    public const string Rule = "16 to 512 of the characters A-Z a-z 0-9 . _ ~ + / = -, such as the output of 'openssl rand -hex 32'";
+    public const string Rule =
+        "16 to 512 of the characters A-Z a-z 0-9 . _ ~ + / = -, such as the output of 'openssl rand -hex 32'";
 
     private const string Scheme = "Bearer ";
 
@@ -18,7 +19,8 @@ public sealed class AdminToken
     public AdminToken(string text) => Hash(text, _hash);
 
     public static bool IsValid(string text) =>
-        text.Length is >= 16 and <= 512 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || "._~+/=-".Contains(letter));
+        text.Length is >= 16 and <= 512
+        && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || "._~+/=-".Contains(letter));
 
     /// <summary>
     /// Returns whether the Authorization header carries this token. The time taken is the same for all wrong tokens of a given
@@ -26,7 +28,12 @@ public sealed class AdminToken
     /// </summary>
     public bool MatchesHeader(StringValues authorization)
     {
-        if (authorization.Count != 1 || authorization[0] is not { } text || !text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)) return false;
+        if (
+            authorization.Count != 1
+            || authorization[0] is not { } text
+            || !text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+        )
+            return false;
         return Matches(text.AsSpan(Scheme.Length).Trim(' '));
     }
 

@@ -25,12 +25,22 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
     public void Begin(HttpContext http)
     {
         string expiry = (clock.WallUnixMs + (long)MaxLifetime.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        http.Response.Cookies.Append(_cookie, $"{expiry}.{Sign(expiry)}", new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = http.Request.IsHttps });
+        http.Response.Cookies.Append(
+            _cookie,
+            $"{expiry}.{Sign(expiry)}",
+            new CookieOptions
+            {
+                HttpOnly = true,
+                SameSite = SameSiteMode.Strict,
+                Secure = http.Request.IsHttps,
+            }
+        );
     }
 
     public bool IsValid(HttpRequest request)
     {
-        if (request.Headers.Cookie.Count == 0 || request.Cookies[_cookie]?.Split('.') is not [string expiry, string signature]) return false;
+        if (request.Headers.Cookie.Count == 0 || request.Cookies[_cookie]?.Split('.') is not [string expiry, string signature])
+            return false;
         return CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(signature), Encoding.UTF8.GetBytes(Sign(expiry)))
             && long.Parse(expiry, CultureInfo.InvariantCulture) > clock.WallUnixMs;
     }

@@ -6,14 +6,19 @@ namespace RaftQueue.Server.Http;
 /// <summary>Defines how one kind of client authenticates and receives errors.</summary>
 /// <param name="HasToken">Returns whether a request carries the cluster's token or a valid browser session.</param>
 /// <param name="RefuseAsync">Responds with a problem.</param>
-internal sealed record ClientProtocol(Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken, Func<HttpContext, Problem, Task> RefuseAsync)
+internal sealed record ClientProtocol(
+    Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken,
+    Func<HttpContext, Problem, Task> RefuseAsync
+)
 {
     /// <summary>The protocol of the HTTP API.</summary>
     public static readonly ClientProtocol Api = new(
         static (request, token, sessions) => token.MatchesHeader(request.Headers.Authorization) || sessions.IsValid(request),
         static (http, problem) =>
         {
-            if (problem.Code == ProblemCode.Unauthorized) http.Response.Headers.WWWAuthenticate = "Bearer";
+            if (problem.Code == ProblemCode.Unauthorized)
+                http.Response.Headers.WWWAuthenticate = "Bearer";
             return ReplySender.SendProblemAsync(http.Response, problem);
-        });
+        }
+    );
 }

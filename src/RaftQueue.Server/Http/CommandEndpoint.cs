@@ -27,7 +27,12 @@ internal enum BodyKind
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="shard">The shard that receives the command.</param>
 /// <param name="request">The request data that is needed to write the response.</param>
-internal delegate Problem? ParseCommand<TRequest>(RequestContext context, IdempotencyKey? key, out ShardId shard, out TRequest request);
+internal delegate Problem? ParseCommand<TRequest>(
+    RequestContext context,
+    IdempotencyKey? key,
+    out ShardId shard,
+    out TRequest request
+);
 
 /// <summary>
 /// The common pipeline for a single-shard command: parse the request, submit the command to the log, and write the outcome.
@@ -40,28 +45,35 @@ internal sealed record CommandEndpoint<TRequest>(CommandType Command, BodyKind B
     public required Func<RequestContext, TRequest, CommandOutcome, Task<Problem?>> Write { get; init; }
 
     /// <summary>Returns the problem for an applied command that was rejected, or null if it succeeded.</summary>
-    public Func<TRequest, CommandOutcome, Problem?> Refusal { get; init; } = static (_, outcome) => Outcomes.Refused(outcome.Code);
+    public Func<TRequest, CommandOutcome, Problem?> Refusal { get; init; } =
+        static (_, outcome) => Outcomes.Refused(outcome.Code);
 
-    public RequestDelegate For(ServerContext server) => server.Handle(Command.IsFinishing() ? WorkLane.Finishing : WorkLane.NewWork, RunAsync);
+    public RequestDelegate For(ServerContext server) =>
+        server.Handle(Command.IsFinishing() ? WorkLane.Finishing : WorkLane.NewWork, RunAsync);
 
     private async Task<Problem?> RunAsync(RequestContext context)
     {
         IdempotencyKey? key = null;
-        if (await ReceiveAsync(context).ConfigureAwait(false) is { } receiveError) return receiveError;
-        if (Body != BodyKind.None && context.TryReadKey(out key) is { } keyError) return keyError;
-        if (Parse(context, key, out ShardId shard, out TRequest request) is { } invalid) return invalid;
+        if (await ReceiveAsync(context).ConfigureAwait(false) is { } receiveError)
+            return receiveError;
+        if (Body != BodyKind.None && context.TryReadKey(out key) is { } keyError)
+            return keyError;
+        if (Parse(context, key, out ShardId shard, out TRequest request) is { } invalid)
+            return invalid;
         ValueTask<CommandOutcome> sent = context.Node.SubmitAsync(shard, Command, context.Scratch.Command);
         context.ReleaseScratch();
         CommandOutcome outcome = await sent.ConfigureAwait(false);
-        if (Outcomes.Undecided(outcome) is { } undecided) return undecided;
+        if (Outcomes.Undecided(outcome) is { } undecided)
+            return undecided;
         context.MarkDecided(outcome);
         return Refusal(request, outcome) ?? await Write(context, request, outcome).ConfigureAwait(false);
     }
 
-    private ValueTask<Problem?> ReceiveAsync(RequestContext context) => Body switch
-    {
-        BodyKind.None => ValueTask.FromResult<Problem?>(null),
-        BodyKind.NoFields => context.ReceiveNoFieldsAsync(),
-        _ => context.ReceiveAsync(),
-    };
+    private ValueTask<Problem?> ReceiveAsync(RequestContext context) =>
+        Body switch
+        {
+            BodyKind.None => ValueTask.FromResult<Problem?>(null),
+            BodyKind.NoFields => context.ReceiveNoFieldsAsync(),
+            _ => context.ReceiveAsync(),
+        };
 }

@@ -17,10 +17,22 @@ internal sealed class FaktoryListener : IDisposable
     public void Open(ServerContext server)
     {
         RequestLimits limits = server.Limits;
-        var faktoryLimits = new FaktoryLimits { ArgumentBytes = limits.PayloadBytes, BatchBytes = limits.BodyBytes, BatchJobs = limits.BatchJobs };
+        var faktoryLimits = new FaktoryLimits
+        {
+            ArgumentBytes = limits.PayloadBytes,
+            BatchBytes = limits.BodyBytes,
+            BatchJobs = limits.BatchJobs,
+        };
         var requests = new RetryingRequests(server.Node, server.Leases, server.Clock, server.Stopping);
         _server = server;
-        _frontEnd = new FaktoryFrontEnd(requests, server.JobLists, server.Clock, faktoryLimits, server.Options.FaktoryPassword, server.Stopping);
+        _frontEnd = new FaktoryFrontEnd(
+            requests,
+            server.JobLists,
+            server.Clock,
+            faktoryLimits,
+            server.Options.FaktoryPassword,
+            server.Stopping
+        );
     }
 
     public async Task ServeAsync(ConnectionContext connection)
@@ -31,7 +43,8 @@ internal sealed class FaktoryListener : IDisposable
         }
         catch (Exception exception)
         {
-            if (exception is not (IOException or TimeoutException)) ServerLog.FaktoryFailed(_server!.Logger, exception, connection.RemoteEndPoint);
+            if (exception is not (IOException or TimeoutException))
+                ServerLog.FaktoryFailed(_server!.Logger, exception, connection.RemoteEndPoint);
             connection.Abort();
         }
     }

@@ -19,7 +19,9 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
         "localhost",
         "*.localhost",
         .. options.AllowedHosts.Select(static name => new StringSegment(name)),
-        .. options.Members.SelectMany(static member => new[] { new Uri(member.Http).Host, new Uri($"tcp://{member.Peer}").Host }).Select(static name => new StringSegment(name)),
+        .. options
+            .Members.SelectMany(static member => new[] { new Uri(member.Http).Host, new Uri($"tcp://{member.Peer}").Host })
+            .Select(static name => new StringSegment(name)),
     ];
 
     private string _lastAllowed = "";
@@ -29,21 +31,33 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
     /// itself used must be allowed too, because a web page can forge the forwarded one.
     /// </summary>
     public bool Allows(HttpRequest request) =>
-        IsAllowed(request.Host) && (!request.Headers.TryGetValue(ForwardedHeadersDefaults.XOriginalHostHeaderName, out StringValues original) || IsAllowed(new HostString(original.ToString())));
+        IsAllowed(request.Host)
+        && (
+            !request.Headers.TryGetValue(ForwardedHeadersDefaults.XOriginalHostHeaderName, out StringValues original)
+            || IsAllowed(new HostString(original.ToString()))
+        );
 
     private bool IsAllowed(HostString host)
     {
         // browsers always send a host
-        if (!host.HasValue || string.Equals(host.Value, _lastAllowed, StringComparison.Ordinal)) return true;
+        if (!host.HasValue || string.Equals(host.Value, _lastAllowed, StringComparison.Ordinal))
+            return true;
         string name = host.Host;
-        bool isAllowed = IPAddress.TryParse(name.Trim('[', ']'), out _) || HostString.MatchesAny(name, _allowed) || IsMember(name);
-        if (isAllowed) _lastAllowed = host.Value;
+        bool isAllowed =
+            IPAddress.TryParse(name.Trim('[', ']'), out _) || HostString.MatchesAny(name, _allowed) || IsMember(name);
+        if (isAllowed)
+            _lastAllowed = host.Value;
         return isAllowed;
     }
 
     /// <summary>
     /// Returns whether the name belongs to a current member, which may have joined after the settings were written.
     /// </summary>
-    private bool IsMember(string name) => status().Shards[0].Members.Any(member =>
-        Uri.TryCreate(member.Http, UriKind.Absolute, out Uri? address) && string.Equals(address.Host, name, StringComparison.OrdinalIgnoreCase));
+    private bool IsMember(string name) =>
+        status()
+            .Shards[0]
+            .Members.Any(member =>
+                Uri.TryCreate(member.Http, UriKind.Absolute, out Uri? address)
+                && string.Equals(address.Host, name, StringComparison.OrdinalIgnoreCase)
+            );
 }

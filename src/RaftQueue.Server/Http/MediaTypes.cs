@@ -16,14 +16,24 @@ internal static class MediaTypes
     /// <param name="allowMessagePack">Whether the endpoint accepts MessagePack.</param>
     public static BodyFormat? FormatOf(HttpRequest request, bool allowMessagePack)
     {
-        if (request.Headers.ContentEncoding.Count > 0 && request.Headers.ContentEncoding != "identity") return null;
+        if (request.Headers.ContentEncoding.Count > 0 && request.Headers.ContentEncoding != "identity")
+            return null;
         string? text = request.ContentType;
-        if (text is Json) return BodyFormat.Json;
-        if (!MediaTypeHeaderValue.TryParse(text, out MediaTypeHeaderValue? type)) return null;
-        if (type.Charset.HasValue && !HeaderUtilities.RemoveQuotes(type.Charset).Equals("utf-8", StringComparison.OrdinalIgnoreCase)) return null;
-        if (type.MediaType.Equals(Json, StringComparison.OrdinalIgnoreCase)) return BodyFormat.Json;
-        if (allowMessagePack && type.MediaType.Equals(MessagePack, StringComparison.OrdinalIgnoreCase)) return BodyFormat.MessagePack;
-        bool isPatch = HttpMethods.IsPatch(request.Method) && type.MediaType.Equals(MergePatch, StringComparison.OrdinalIgnoreCase);
+        if (text is Json)
+            return BodyFormat.Json;
+        if (!MediaTypeHeaderValue.TryParse(text, out MediaTypeHeaderValue? type))
+            return null;
+        if (
+            type.Charset.HasValue
+            && !HeaderUtilities.RemoveQuotes(type.Charset).Equals("utf-8", StringComparison.OrdinalIgnoreCase)
+        )
+            return null;
+        if (type.MediaType.Equals(Json, StringComparison.OrdinalIgnoreCase))
+            return BodyFormat.Json;
+        if (allowMessagePack && type.MediaType.Equals(MessagePack, StringComparison.OrdinalIgnoreCase))
+            return BodyFormat.MessagePack;
+        bool isPatch =
+            HttpMethods.IsPatch(request.Method) && type.MediaType.Equals(MergePatch, StringComparison.OrdinalIgnoreCase);
         return isPatch ? BodyFormat.Json : null;
     }
 
@@ -35,8 +45,10 @@ internal static class MediaTypes
             foreach (string part in (value ?? "").Split(',', StringSplitOptions.TrimEntries))
             {
                 string type = part.Split(';', 2)[0].TrimEnd();
-                if (type.Equals(MessagePack, StringComparison.OrdinalIgnoreCase)) return BodyFormat.MessagePack;
-                if (type.Equals(Json, StringComparison.OrdinalIgnoreCase)) return BodyFormat.Json;
+                if (type.Equals(MessagePack, StringComparison.OrdinalIgnoreCase))
+                    return BodyFormat.MessagePack;
+                if (type.Equals(Json, StringComparison.OrdinalIgnoreCase))
+                    return BodyFormat.Json;
             }
         }
 

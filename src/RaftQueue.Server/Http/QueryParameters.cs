@@ -16,8 +16,10 @@ internal sealed class QueryParameters(HttpRequest request)
     public string? Text(string name)
     {
         _known.Add(name);
-        if (!request.QueryString.HasValue || !request.Query.TryGetValue(name, out var values)) return null;
-        if (values.Count == 1) return values[0];
+        if (!request.QueryString.HasValue || !request.Query.TryGetValue(name, out var values))
+            return null;
+        if (values.Count == 1)
+            return values[0];
         Errors.AddAt($"?{name}", "Duplicate parameter.");
         return null;
     }
@@ -31,9 +33,11 @@ internal sealed class QueryParameters(HttpRequest request)
 
     public long? Integer(string name, long min, long max)
     {
-        if (Text(name) is not { } text) return null;
+        if (Text(name) is not { } text)
+            return null;
         bool isNumber = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number);
-        if (isNumber && number >= min && number <= max) return number;
+        if (isNumber && number >= min && number <= max)
+            return number;
         Errors.AddAt($"?{name}", $"Must be an integer from {min} to {max}.");
         return null;
     }
@@ -45,7 +49,8 @@ internal sealed class QueryParameters(HttpRequest request)
     public string OneOf(string name, string defaultValue, string other)
     {
         string text = Text(name) ?? defaultValue;
-        if (text != defaultValue && text != other) Errors.AddAt($"?{name}", $"Must be {defaultValue} or {other}.");
+        if (text != defaultValue && text != other)
+            Errors.AddAt($"?{name}", $"Must be {defaultValue} or {other}.");
         return text;
     }
 
@@ -53,7 +58,8 @@ internal sealed class QueryParameters(HttpRequest request)
     public bool Bool(string name) => OneOf(name, "false", "true") == "true";
 
     /// <summary>Reads <c>?consistency=</c>, which is <c>stale</c> or <c>linearizable</c> (the default).</summary>
-    public ReadConsistency Consistency() => OneOf("consistency", "linearizable", "stale") == "stale" ? ReadConsistency.Stale : ReadConsistency.Linearizable;
+    public ReadConsistency Consistency() =>
+        OneOf("consistency", "linearizable", "stale") == "stale" ? ReadConsistency.Stale : ReadConsistency.Linearizable;
 
     /// <summary>
     /// Rejects unknown parameters and returns the problem, or null if there are no errors. Call this after reading the last
@@ -61,11 +67,14 @@ internal sealed class QueryParameters(HttpRequest request)
     /// </summary>
     public Problem? End()
     {
-        if (!request.QueryString.HasValue) return null;
+        if (!request.QueryString.HasValue)
+            return null;
         foreach (string name in request.Query.Keys)
         {
-            if (_known.Contains(name)) continue;
-            string hint = _known.Count == 0 ? "this endpoint takes none" : $"the allowed parameters are {string.Join(", ", _known)}";
+            if (_known.Contains(name))
+                continue;
+            string hint =
+                _known.Count == 0 ? "this endpoint takes none" : $"the allowed parameters are {string.Join(", ", _known)}";
             Errors.AddAt($"?{name}", $"Unknown parameter; {hint}.");
         }
 

@@ -19,7 +19,8 @@ internal static class ReplySender
         response.ContentType = contentType;
         response.ContentLength = body.Length;
         // Without this header, an intermediate cache might store the response and serve outdated state.
-        if (HttpMethods.IsGet(response.HttpContext.Request.Method) || HttpMethods.IsHead(response.HttpContext.Request.Method)) response.Headers.CacheControl = "no-store";
+        if (HttpMethods.IsGet(response.HttpContext.Request.Method) || HttpMethods.IsHead(response.HttpContext.Request.Method))
+            response.Headers.CacheControl = "no-store";
         // Write in slices, because the server immediately copies everything that it is given.
         for (; body.Length > SliceBytes; body = body[SliceBytes..])
             await response.BodyWriter.WriteAsync(body[..SliceBytes]).ConfigureAwait(false);

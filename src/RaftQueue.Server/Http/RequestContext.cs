@@ -50,11 +50,16 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <param name="allowMessagePack">Whether the endpoint also accepts MessagePack.</param>
     public ValueTask<Problem?> ReceiveBodyAsync(bool allowMessagePack)
     {
-        if (!HasBody(http)) return ValueTask.FromResult<Problem?>(Problem.Invalid("", "A request body with Content-Type: application/json is required."));
+        if (!HasBody(http))
+            return ValueTask.FromResult<Problem?>(
+                Problem.Invalid("", "A request body with Content-Type: application/json is required.")
+            );
         if (MediaTypes.FormatOf(http.Request, allowMessagePack) is not { } format)
         {
             string types = allowMessagePack ? $"{MediaTypes.Json} or {MediaTypes.MessagePack}" : MediaTypes.Json;
-            return ValueTask.FromResult<Problem?>(new Problem(ProblemCode.UnsupportedMediaType, $"Content-Type must be {types}, without Content-Encoding."));
+            return ValueTask.FromResult<Problem?>(
+                new Problem(ProblemCode.UnsupportedMediaType, $"Content-Type must be {types}, without Content-Encoding.")
+            );
         }
 
         BodyFormat = format;
@@ -69,7 +74,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     {
         int maxBytes = server.Limits.BodyBytes;
         long contentLength = http.Request.ContentLength ?? 0;
-        if (contentLength > maxBytes) return TooLarge(maxBytes);
+        if (contentLength > maxBytes)
+            return TooLarge(maxBytes);
         PooledBuffer body = Scratch.Body;
         body.Reserve((int)contentLength);
         PipeReader reader = http.Request.BodyReader;
@@ -80,20 +86,25 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
             bool fits = body.Length + bytes.Length <= maxBytes;
             if (fits)
             {
-                foreach (ReadOnlyMemory<byte> part in bytes) body.Write(part.Span);
+                foreach (ReadOnlyMemory<byte> part in bytes)
+                    body.Write(part.Span);
             }
 
             reader.AdvanceTo(bytes.End);
-            if (!fits) return TooLarge(maxBytes);
-            if (result.IsCompleted) return null;
+            if (!fits)
+                return TooLarge(maxBytes);
+            if (result.IsCompleted)
+                return null;
         }
     }
 
     /// <summary>Receives a request that has no fields and no query parameters. The body may be absent or <c>{}</c>.</summary>
     public async ValueTask<Problem?> ReceiveNoFieldsAsync()
     {
-        if (!HasBody(http)) return RefuseQuery();
-        return await ReceiveAsync().ConfigureAwait(false) ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
+        if (!HasBody(http))
+            return RefuseQuery();
+        return await ReceiveAsync().ConfigureAwait(false)
+            ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
     }
 
     /// <summary>Parses the received body. Returns null if it is valid.</summary>
@@ -108,7 +119,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public Problem? TryReadKey(out IdempotencyKey? key)
     {
         key = null;
-        if (!http.Request.Headers.TryGetValue(IdempotencyKey.HeaderName, out var values)) return null;
+        if (!http.Request.Headers.TryGetValue(IdempotencyKey.HeaderName, out var values))
+            return null;
         if (values.Count != 1 || values[0] is not { } text || !IdempotencyKey.IsValid(text))
             return Problem.Invalid($"{IdempotencyKey.HeaderName} must be a single value of 1 to 128 printable ASCII characters.");
         key = IdempotencyKey.Of("", http.Request.Path.Value ?? "", text, Scratch.Body.WrittenSpan);
@@ -138,7 +150,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <summary>Returns the buffers to the pool, for example before a long wait.</summary>
     public void ReleaseScratch()
     {
-        if (_scratch is null) return;
+        if (_scratch is null)
+            return;
         server.Scratch.Return(_scratch);
         _scratch = null;
     }
@@ -147,7 +160,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public void SetIndexes(params ReadOnlySpan<(ShardId Shard, LogIndex Index)> positions)
     {
         string text = string.Create(CultureInfo.InvariantCulture, $"{positions[0].Shard.Value}:{positions[0].Index.Value}");
-        foreach ((ShardId shard, LogIndex index) in positions[1..]) text += string.Create(CultureInfo.InvariantCulture, $",{shard.Value}:{index.Value}");
+        foreach ((ShardId shard, LogIndex index) in positions[1..])
+            text += string.Create(CultureInfo.InvariantCulture, $",{shard.Value}:{index.Value}");
         http.Response.Headers[IndexHeader] = text;
     }
 
@@ -157,19 +171,29 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// </summary>
     public void MarkDecided(params ReadOnlySpan<CommandOutcome> outcomes)
     {
-        if (outcomes.IsEmpty) return;
+        if (outcomes.IsEmpty)
+            return;
         var positions = new (ShardId Shard, LogIndex Index)[outcomes.Length];
         bool isReplay = true;
         for (int i = 0; i < positions.Length; i++)
         {
-            bool replayed = CommandResultReader.TryRead(outcomes[i].Result.Span, out CommandResultReader result) && result.Replayed;
+            bool replayed =
+                CommandResultReader.TryRead(outcomes[i].Result.Span, out CommandResultReader result) && result.Replayed;
             positions[i] = (outcomes[i].Shard, replayed ? result.Index : outcomes[i].Index);
             isReplay &= replayed;
         }
 
-        if (positions.Length > 1) positions = [.. positions.GroupBy(at => at.Shard.Value).OrderBy(shard => shard.Key).Select(shard => shard.MaxBy(at => at.Index.Value))];
+        if (positions.Length > 1)
+            positions =
+            [
+                .. positions
+                    .GroupBy(at => at.Shard.Value)
+                    .OrderBy(shard => shard.Key)
+                    .Select(shard => shard.MaxBy(at => at.Index.Value)),
+            ];
         SetIndexes(positions);
-        if (isReplay) http.Response.Headers[ReplayedHeader] = "true";
+        if (isReplay)
+            http.Response.Headers[ReplayedHeader] = "true";
     }
 
     public Task WriteAsync(Problem problem) => ReplySender.SendProblemAsync(http.Response, problem);
@@ -206,9 +230,13 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public void Dispose()
     {
         ReleaseScratch();
-        if (_retainedBytes > 0) server.Limiter.Release(_retainedBytes);
+        if (_retainedBytes > 0)
+            server.Limiter.Release(_retainedBytes);
     }
 
     private static Problem TooLarge(int maxBytes) =>
-        new(ProblemCode.PayloadTooLarge, $"The request body exceeds the limit of {maxBytes} bytes. Split the batch into smaller requests.");
+        new(
+            ProblemCode.PayloadTooLarge,
+            $"The request body exceeds the limit of {maxBytes} bytes. Split the batch into smaller requests."
+        );
 }

@@ -17,82 +17,118 @@ namespace RaftQueue.Server.Http;
 internal static class RequestHandler
 {
     public static readonly Problem NoToken = new(
-        ProblemCode.Unauthorized, "Authentication is required. Send the header 'Authorization: Bearer TOKEN', where TOKEN is the AdminToken setting of the cluster's nodes.");
+        ProblemCode.Unauthorized,
+        "Authentication is required. Send the header 'Authorization: Bearer TOKEN', "
+            + "where TOKEN is the AdminToken setting of the cluster's nodes."
+    );
 
     private static readonly Problem WrongToken = new(
-        ProblemCode.Unauthorized, "The token in 'Authorization: Bearer TOKEN' does not match this node's AdminToken setting.");
+        ProblemCode.Unauthorized,
+        "The token in 'Authorization: Bearer TOKEN' does not match this node's AdminToken setting."
+    );
 
-    private static readonly Problem CrossOrigin = new(ProblemCode.Forbidden, "Cross-origin requests are not allowed: the Origin header names a different site.");
+    private static readonly Problem CrossOrigin = new(
+        ProblemCode.Forbidden,
+        "Cross-origin requests are not allowed: the Origin header names a different site."
+    );
 
-    private static readonly Problem BodyLimitReached = new(ProblemCode.Overloaded, "This node has reached its memory limit for request bodies. Retry later.");
+    private static readonly Problem BodyLimitReached = new(
+        ProblemCode.Overloaded,
+        "This node has reached its memory limit for request bodies. Retry later."
+    );
 
     private static readonly Problem ConnectionLimitReached = new(
-        ProblemCode.Overloaded, "Connection limit reached. Retry later or use another node. Requests that finish work, such as acks, are still accepted.");
+        ProblemCode.Overloaded,
+        "Connection limit reached. Retry later or use another node. Requests that finish work, such as acks, are still accepted."
+    );
 
     /// <summary>
     /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
     /// <see cref="AdminToken"/> is configured, requests must present it unless the route was mapped with <c>AllowAnonymous()</c>.
     /// </summary>
-    public static RequestDelegate Handle(this ServerContext server, WorkLane lane, Func<RequestContext, Task<Problem?>> handler) =>
-        server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
+    public static RequestDelegate Handle(
+        this ServerContext server,
+        WorkLane lane,
+        Func<RequestContext, Task<Problem?>> handler
+    ) => server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
 
     /// <summary>
     /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request and may read the
     /// body to do so.
     /// </summary>
     public static RequestDelegate Handle(
-        this ServerContext server, ClientProtocol protocol, Func<RequestContext, ValueTask<WorkLane>> laneOf, Func<RequestContext, Task<Problem?>> handler) => async http =>
-    {
-        using var context = new RequestContext(http, server);
-        OpenConnection? connection = null;
-        server.Enter();
-        try
+        this ServerContext server,
+        ClientProtocol protocol,
+        Func<RequestContext, ValueTask<WorkLane>> laneOf,
+        Func<RequestContext, Task<Problem?>> handler
+    ) =>
+        async http =>
         {
-            Problem? problem = Refuse(http, server, protocol);
-            if (problem is null)
+            using var context = new RequestContext(http, server);
+            OpenConnection? connection = null;
+            server.Enter();
+            try
             {
-                // Only authenticated requests protect a connection from eviction. Otherwise unauthenticated clients could occupy
-                // every connection.
-                if (!AllowsAnonymous(http)) connection = http.Features.Get<OpenConnection>();
-                connection?.Begin();
-                problem = await AdmitAsync(context, await laneOf(context).ConfigureAwait(false), connection, handler).ConfigureAwait(false);
-            }
+                Problem? problem = Refuse(http, server, protocol);
+                if (problem is null)
+                {
+                    // Only authenticated requests protect a connection from eviction. Otherwise unauthenticated clients could
+                    // occupy every connection.
+                    if (!AllowsAnonymous(http))
+                        connection = http.Features.Get<OpenConnection>();
+                    connection?.Begin();
+                    problem = await AdmitAsync(context, await laneOf(context).ConfigureAwait(false), connection, handler)
+                        .ConfigureAwait(false);
+                }
 
-            if (problem is not null) await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
-        }
-        catch (Exception exception)
-        {
-            await HandleExceptionAsync(http, server, protocol, exception).ConfigureAwait(false);
-        }
-        finally
-        {
-            connection?.End(server.Clock.MonotonicMicroseconds);
-            server.Leave();
-        }
-    };
+                if (problem is not null)
+                    await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
+            }
+            catch (Exception exception)
+            {
+                await HandleExceptionAsync(http, server, protocol, exception).ConfigureAwait(false);
+            }
+            finally
+            {
+                connection?.End(server.Clock.MonotonicMicroseconds);
+                server.Leave();
+            }
+        };
 
     /// <summary>Adds an error body for requests that match no endpoint, because ASP.NET Core only sets the status code.</summary>
-    public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) => app.Use(next =>
-    {
-        RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
+    public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) =>
+        app.Use(next =>
         {
-            await next(context.Http).ConfigureAwait(false);
-            return Unknown(context.Http);
+            RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
+            {
+                await next(context.Http).ConfigureAwait(false);
+                return Unknown(context.Http);
+            });
+            return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
         });
-        return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
-    });
 
-    private static Problem Unknown(HttpContext http) => http.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
-        ? new Problem(ProblemCode.MethodNotAllowed, $"{http.Request.Path} supports {http.Response.Headers.Allow}, not {http.Request.Method}.")
-        : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
+    private static Problem Unknown(HttpContext http) =>
+        http.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
+            ? new Problem(
+                ProblemCode.MethodNotAllowed,
+                $"{http.Request.Path} supports {http.Response.Headers.Allow}, not {http.Request.Method}."
+            )
+            : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
 
     /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
     private static Problem? Refuse(HttpContext http, ServerContext server, ClientProtocol protocol)
     {
         if (server.Options.AdminToken is not { } token)
         {
-            if (!server.HostNames.Allows(http.Request) && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
-                return new Problem(ProblemCode.Forbidden, $"The host name '{http.Request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting.");
+            if (
+                !server.HostNames.Allows(http.Request)
+                && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal)
+            )
+                return new Problem(
+                    ProblemCode.Forbidden,
+                    $"The host name '{http.Request.Host.Host}' is not allowed. To allow it, "
+                        + $"add it to this node's AllowedHosts setting."
+                );
         }
         else if (!AllowsAnonymous(http) && !protocol.HasToken(http.Request, token, server.Sessions!))
         {
@@ -102,10 +138,16 @@ internal static class RequestHandler
         return IsCrossOrigin(http.Request) ? CrossOrigin : null;
     }
 
-    private static async Task<Problem?> AdmitAsync(RequestContext context, WorkLane lane, OpenConnection? connection, Func<RequestContext, Task<Problem?>> handler)
+    private static async Task<Problem?> AdmitAsync(
+        RequestContext context,
+        WorkLane lane,
+        OpenConnection? connection,
+        Func<RequestContext, Task<Problem?>> handler
+    )
     {
         ServerContext server = context.Server;
-        if (server.IsRemoved && lane != WorkLane.Status) return Outcomes.NotApplied(NotAppliedReason.Removed);
+        if (server.IsRemoved && lane != WorkLane.Status)
+            return Outcomes.NotApplied(NotAppliedReason.Removed);
         if (lane == WorkLane.NewWork && connection is { IsExtra: true } && !server.Connections.MayBeginWork(connection))
         {
             context.Http.Response.Headers.Connection = "close";
@@ -116,25 +158,37 @@ internal static class RequestHandler
         return permit is null ? BodyLimitReached : await handler(context).ConfigureAwait(false);
     }
 
-    private static bool AllowsAnonymous(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
+    private static bool AllowsAnonymous(HttpContext http) =>
+        http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
 
     /// <summary>Returns whether the request comes from a web page that a different host served.</summary>
     private static bool IsCrossOrigin(HttpRequest request)
     {
-        if (request.Headers.Origin.Count == 0) return false;
-        if (!Uri.TryCreate(request.Headers.Origin.ToString(), UriKind.Absolute, out Uri? origin) || origin.Scheme is not ("http" or "https")) return true;
+        if (request.Headers.Origin.Count == 0)
+            return false;
+        if (
+            !Uri.TryCreate(request.Headers.Origin.ToString(), UriKind.Absolute, out Uri? origin)
+            || origin.Scheme is not ("http" or "https")
+        )
+            return true;
         // Both headers may omit the default port of the page's scheme. Behind a proxy, this server's own scheme may be different.
         int port = request.Host.Port ?? (origin.Scheme == "https" ? 443 : 80);
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static async Task HandleExceptionAsync(HttpContext http, ServerContext server, ClientProtocol protocol, Exception exception)
+    private static async Task HandleExceptionAsync(
+        HttpContext http,
+        ServerContext server,
+        ClientProtocol protocol,
+        Exception exception
+    )
     {
         if (http.RequestAborted.IsCancellationRequested || exception is ConnectionResetException or ConnectionAbortedException)
         {
             // The client disconnected, so no response can be delivered. Abort the request, because the server may not have
             // noticed yet and would keep reading the body.
-            if (!http.RequestAborted.IsCancellationRequested) http.Abort();
+            if (!http.RequestAborted.IsCancellationRequested)
+                http.Abort();
             ServerLog.ClientLeft(server.Logger, http.Request.Path);
             return;
         }
@@ -148,18 +202,31 @@ internal static class RequestHandler
         else
         {
             ServerLog.RequestFailed(server.Logger, exception, http.Request.Method, http.Request.Path);
-            problem = new Problem(ProblemCode.Internal, "Internal error. This is a bug; see the node's log for details. Check whether the request took effect before retrying it.");
+            problem = new Problem(
+                ProblemCode.Internal,
+                "Internal error. This is a bug; see the node's log for details. "
+                    + "Check whether the request took effect before retrying it."
+            );
         }
 
-        if (http.Response.HasStarted) http.Abort();
-        else await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
+        if (http.Response.HasStarted)
+            http.Abort();
+        else
+            await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
     }
 
     /// <summary>Converts an error that the HTTP server detected while reading the body.</summary>
-    private static Problem BadRequest(BadHttpRequestException exception) => exception.StatusCode switch
-    {
-        StatusCodes.Status413PayloadTooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request body is too large. Split the batch into smaller requests."),
-        StatusCodes.Status408RequestTimeout => new Problem(ProblemCode.Overloaded, "Timed out while reading the request body. Retry the request."),
-        _ => Problem.Invalid($"Malformed HTTP request: {exception.Message}"),
-    };
+    private static Problem BadRequest(BadHttpRequestException exception) =>
+        exception.StatusCode switch
+        {
+            StatusCodes.Status413PayloadTooLarge => new Problem(
+                ProblemCode.PayloadTooLarge,
+                "The request body is too large. Split the batch into smaller requests."
+            ),
+            StatusCodes.Status408RequestTimeout => new Problem(
+                ProblemCode.Overloaded,
+                "Timed out while reading the request body. Retry the request."
+            ),
+            _ => Problem.Invalid($"Malformed HTTP request: {exception.Message}"),
+        };
 }

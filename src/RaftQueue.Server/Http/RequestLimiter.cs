@@ -43,7 +43,8 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
     public ValueTask<IDisposable?> AcquireAsync(HttpContext http, WorkLane lane)
     {
         int bytes = LimitedBytes(http);
-        if (bytes == 0 || lane == WorkLane.Status) return ValueTask.FromResult<IDisposable?>(Unlimited.Instance);
+        if (bytes == 0 || lane == WorkLane.Status)
+            return ValueTask.FromResult<IDisposable?>(Unlimited.Instance);
         return AcquireAsync(bytes, lane, http.RequestAborted);
     }
 
@@ -58,7 +59,8 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
     public bool TryRetain(HttpContext http, out int bytes)
     {
         bytes = LimitedBytes(http);
-        if (Interlocked.Add(ref _retainedBytes, bytes) <= _maxRetainedBytes || bytes == 0) return true;
+        if (Interlocked.Add(ref _retainedBytes, bytes) <= _maxRetainedBytes || bytes == 0)
+            return true;
         Release(bytes);
         bytes = 0;
         return false;
@@ -84,7 +86,9 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
         timeout.CancelAfter(lane == WorkLane.Finishing ? 5 * waitMs : waitMs);
         try
         {
-            return await (lane == WorkLane.Finishing ? _finishing : _newWork).AcquireAsync(permits, timeout.Token).ConfigureAwait(false);
+            return await (lane == WorkLane.Finishing ? _finishing : _newWork)
+                .AcquireAsync(permits, timeout.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!requestAborted.IsCancellationRequested)
         {
@@ -94,19 +98,20 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
 
     private static int PermitsFor(long bytes) => (int)((bytes + BytesPerPermit - 1) / BytesPerPermit);
 
-    private static ConcurrencyLimiter Limiter(long bytes) => new(new ConcurrencyLimiterOptions
-    {
-        PermitLimit = PermitsFor(bytes),
-        QueueLimit = int.MaxValue,
-        QueueProcessingOrder = QueueProcessingOrder.OldestFirst,
-    });
+    private static ConcurrencyLimiter Limiter(long bytes) =>
+        new(
+            new ConcurrencyLimiterOptions
+            {
+                PermitLimit = PermitsFor(bytes),
+                QueueLimit = int.MaxValue,
+                QueueProcessingOrder = QueueProcessingOrder.OldestFirst,
+            }
+        );
 
     private sealed class Unlimited : IDisposable
     {
         public static readonly Unlimited Instance = new();
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -9,7 +9,8 @@ using RaftQueue.Server.Hosting;
 namespace RaftQueue.Server.Http;
 
 /// <summary>The state and services that all endpoints of one node share. Thread-safe.</summary>
-internal sealed class ServerContext(Node node, ServerOptions options, IClock clock, ILogger logger, OpenConnections connections) : IDisposable
+internal sealed class ServerContext(Node node, ServerOptions options, IClock clock, ILogger logger, OpenConnections connections)
+    : IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
     private int _inFlight;
@@ -34,8 +35,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public HostNames HostNames { get; } = new(options, node.Status);
 
-    public RequestLimiter Limiter { get; } =
-        new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes);
+    public RequestLimiter Limiter { get; } = new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes);
 
     public ObjectPool<RequestScratch> Scratch { get; } = ObjectPool.Create<RequestScratch>();
 

@@ -15,20 +15,26 @@ internal static class Metrics
     public static MeterProvider Collect(ServerOptions options, IMeterFactory scope)
     {
         MeterProviderBuilder builder = Sdk.CreateMeterProviderBuilder()
-            .SetResourceBuilder(ResourceBuilder.CreateEmpty()
-                .AddService("raftqueue", serviceInstanceId: $"{options.ClusterId}/{options.NodeId}")
-                .AddEnvironmentVariableDetector())
+            .SetResourceBuilder(
+                ResourceBuilder
+                    .CreateEmpty()
+                    .AddService("raftqueue", serviceInstanceId: $"{options.ClusterId}/{options.NodeId}")
+                    .AddEnvironmentVariableDetector()
+            )
             .AddMeter("RaftQueue", "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel", "System.Runtime")
-            .AddView(instrument => instrument.Meter.Scope is { } other && other != scope
-                ? MetricStreamConfiguration.Drop
-                : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name) })
+            .AddView(instrument =>
+                instrument.Meter.Scope is { } other && other != scope
+                    ? MetricStreamConfiguration.Drop
+                    : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name) }
+            )
             .AddPrometheusExporter(prometheus =>
             {
                 prometheus.ScopeInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             });
         // Without the variable, the exporter would default to a collector on localhost.
-        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))) builder.AddOtlpExporter();
+        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT")))
+            builder.AddOtlpExporter();
         return builder.Build();
     }
 
@@ -38,7 +44,8 @@ internal static class Metrics
     /// </summary>
     private static int MaxSeriesOf(string instrument)
     {
-        if (instrument == QueueMetrics.Jobs) return QueueMetrics.MaxNames * JobStates.Count;
+        if (instrument == QueueMetrics.Jobs)
+            return QueueMetrics.MaxNames * JobStates.Count;
         string[] many = ["raftqueue.queue.", "raftqueue.job.", "http.server.request."];
         return many.Any(start => instrument.StartsWith(start, StringComparison.Ordinal)) ? QueueMetrics.MaxNames : 200;
     }

@@ -9,12 +9,20 @@ internal static class NodeMetrics
 {
     public static void Add(Meter meter, ServerContext server)
     {
-        meter.CreateObservableGauge("raftqueue.ready", () => server.Node.IsReady ? 1 : 0, null, "1 if this node is ready to serve all requests.");
+        meter.CreateObservableGauge(
+            "raftqueue.ready",
+            () => server.Node.IsReady ? 1 : 0,
+            null,
+            "1 if this node is ready to serve all requests."
+        );
         if (server.Options.PeerTls is { } certificate)
         {
             meter.CreateObservableGauge(
-                "raftqueue.peer_certificate.expires.timestamp", () => certificate.Tls.ExpiresAt.ToUnixTimeSeconds(), "s",
-                "Expiry time of the certificate that this node presents to its peers.");
+                "raftqueue.peer_certificate.expires.timestamp",
+                () => certificate.Tls.ExpiresAt.ToUnixTimeSeconds(),
+                "s",
+                "Expiry time of the certificate that this node presents to its peers."
+            );
         }
 
         Add(meter, server.Node.Status);
@@ -23,38 +31,109 @@ internal static class NodeMetrics
     public static void Add(Meter meter, Func<NodeStatus> status)
     {
         meter.CreateObservableGauge(
-            "raftqueue.disk_full", () => status().IsDiskFull ? 1 : 0, null,
-            "1 while the disk has no space for the log or the state. New work is rejected or handled by other nodes.");
+            "raftqueue.disk_full",
+            () => status().IsDiskFull ? 1 : 0,
+            null,
+            "1 while the disk has no space for the log or the state. New work is rejected or handled by other nodes."
+        );
         meter.CreateObservableGauge(
             "raftqueue.loop.longest_turn",
-            () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)), "s",
-            "Duration of the longest loop iteration in the last minute.");
+            () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)),
+            "s",
+            "Duration of the longest loop iteration in the last minute."
+        );
 
-        Gauge("raftqueue.shard.leader", null, shard => shard.Role == "leader" ? 1 : 0, "1 if this node is the leader of the shard.");
+        Gauge(
+            "raftqueue.shard.leader",
+            null,
+            shard => shard.Role == "leader" ? 1 : 0,
+            "1 if this node is the leader of the shard."
+        );
         Gauge("raftqueue.shard.commit_index", null, shard => shard.CommitIndex.Value, "Highest log index known to be committed.");
-        Gauge("raftqueue.shard.applied_index", null, shard => shard.AppliedIndex.Value, "Highest log index applied to the state.");
-        Gauge("raftqueue.shard.in_doubt", null, shard => shard.IsStateUnconfirmed ? 1 : 0,
-            "1 while this node's state differs from a voter's and no majority is known to agree on one state. No requests are served.");
+        Gauge(
+            "raftqueue.shard.applied_index",
+            null,
+            shard => shard.AppliedIndex.Value,
+            "Highest log index applied to the state."
+        );
+        Gauge(
+            "raftqueue.shard.in_doubt",
+            null,
+            shard => shard.IsStateUnconfirmed ? 1 : 0,
+            "1 while this node's state differs from a voter's and no majority is known to agree on one state. "
+                + "No requests are served."
+        );
 
-        Gauge("raftqueue.corrupt_pages", "{page}", shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
-            "Corrupt pages in this node's state that are not yet repaired.");
-        Counter("raftqueue.repaired_pages", "{page}", shard => shard.Checkpoint.RepairedPages, "Corrupt pages repaired with copies from other nodes.");
-        Gauge("raftqueue.transfer.pages_needed", "{page}", shard => shard.Transfer?.PagesNeeded ?? 0,
-            "State pages that the current transfer must fetch from other nodes; 0 if no transfer is in progress.");
-        Gauge("raftqueue.transfer.pages_done", "{page}", shard => shard.Transfer?.PagesDone ?? 0, "State pages that the current transfer has fetched so far.");
-        Counter("raftqueue.transfer.received", "By", shard => shard.Checkpoint.FetchedBytes, "Bytes fetched from other nodes by completed transfers.");
+        Gauge(
+            "raftqueue.corrupt_pages",
+            "{page}",
+            shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
+            "Corrupt pages in this node's state that are not yet repaired."
+        );
+        Counter(
+            "raftqueue.repaired_pages",
+            "{page}",
+            shard => shard.Checkpoint.RepairedPages,
+            "Corrupt pages repaired with copies from other nodes."
+        );
+        Gauge(
+            "raftqueue.transfer.pages_needed",
+            "{page}",
+            shard => shard.Transfer?.PagesNeeded ?? 0,
+            "State pages that the current transfer must fetch from other nodes; 0 if no transfer is in progress."
+        );
+        Gauge(
+            "raftqueue.transfer.pages_done",
+            "{page}",
+            shard => shard.Transfer?.PagesDone ?? 0,
+            "State pages that the current transfer has fetched so far."
+        );
+        Counter(
+            "raftqueue.transfer.received",
+            "By",
+            shard => shard.Checkpoint.FetchedBytes,
+            "Bytes fetched from other nodes by completed transfers."
+        );
 
-        Gauge("raftqueue.pages.allocated", "{page}", shard => shard.Pages.AllocatedPages, "Number of 4 KiB pages allocated for the state.");
+        Gauge(
+            "raftqueue.pages.allocated",
+            "{page}",
+            shard => shard.Pages.AllocatedPages,
+            "Number of 4 KiB pages allocated for the state."
+        );
         Gauge("raftqueue.pages.resident", "{page}", shard => shard.Pages.ResidentPages, "Number of state pages held in memory.");
-        Counter("raftqueue.pages.read", "{page}", shard => shard.Pages.ColdReads,
-            "Pages read from disk because they were not in memory.");
+        Counter(
+            "raftqueue.pages.read",
+            "{page}",
+            shard => shard.Pages.ColdReads,
+            "Pages read from disk because they were not in memory."
+        );
         Gauge("raftqueue.idempotency_keys", "{key}", shard => shard.IdempotencyKeys.Count, "Number of stored idempotency keys.");
-        Gauge("raftqueue.idempotency_keys_max", "{key}", shard => shard.IdempotencyKeys.Most, "Maximum number of stored idempotency keys. Beyond it, the oldest keys are evicted.");
-        Gauge("raftqueue.checkpoint.index", null, shard => shard.Checkpoint.Index.Value,
-            "Log index of the latest checkpoint that this node has written since it started.");
-        Gauge("raftqueue.checkpoint.duration", "s", shard => shard.Checkpoint.Microseconds / 1e6, "Time taken to write the latest checkpoint.");
+        Gauge(
+            "raftqueue.idempotency_keys_max",
+            "{key}",
+            shard => shard.IdempotencyKeys.Most,
+            "Maximum number of stored idempotency keys. Beyond it, the oldest keys are evicted."
+        );
+        Gauge(
+            "raftqueue.checkpoint.index",
+            null,
+            shard => shard.Checkpoint.Index.Value,
+            "Log index of the latest checkpoint that this node has written since it started."
+        );
+        Gauge(
+            "raftqueue.checkpoint.duration",
+            "s",
+            shard => shard.Checkpoint.Microseconds / 1e6,
+            "Time taken to write the latest checkpoint."
+        );
         Gauge("raftqueue.checkpoint.written", "By", shard => shard.Checkpoint.Bytes, "Bytes written for the latest checkpoint.");
-        Gauge("raftqueue.checkpoint.file", "By", shard => shard.Checkpoint.FileBytes, "Size of the shard's checkpoint file on disk.");
+        Gauge(
+            "raftqueue.checkpoint.file",
+            "By",
+            shard => shard.Checkpoint.FileBytes,
+            "Size of the shard's checkpoint file on disk."
+        );
 
         void Gauge(string name, string? unit, Func<ShardStatus, double> value, string help) =>
             meter.CreateObservableGauge(name, () => Each(value), unit, help);
@@ -66,5 +145,6 @@ internal static class NodeMetrics
             status().Shards.Select(shard => Of("shard", (int)shard.Id.Value, value(shard)));
     }
 
-    private static Measurement<double> Of(string label, object labelValue, double value) => new(value, new KeyValuePair<string, object?>(label, labelValue));
+    private static Measurement<double> Of(string label, object labelValue, double value) =>
+        new(value, new KeyValuePair<string, object?>(label, labelValue));
 }

@@ -54,18 +54,42 @@ internal sealed class QueueMetrics : IDisposable
         var meter = new Meter(new MeterOptions("RaftQueue") { Scope = _scope });
         meter.CreateObservableGauge(Jobs, ReadJobs, "{job}", "Number of jobs by state.");
         meter.CreateObservableGauge(
-            "raftqueue.queue.retrying_jobs", () => Each(row => row.Retrying), "{job}",
-            "Scheduled jobs waiting to be retried after a failed attempt.");
+            "raftqueue.queue.retrying_jobs",
+            () => Each(row => row.Retrying),
+            "{job}",
+            "Scheduled jobs waiting to be retried after a failed attempt."
+        );
         meter.CreateObservableGauge(
-            "raftqueue.queue.oldest_ready", () => Each(row => row.OldestReadySeconds), "s", "Time since the oldest ready job became due.");
-        meter.CreateObservableCounter("raftqueue.queue.enqueued", () => Each(row => row.Enqueued), "{job}", "Total number of enqueued jobs.");
-        meter.CreateObservableCounter("raftqueue.queue.succeeded", () => Each(row => row.Succeeded), "{job}", "Total number of jobs that succeeded.");
-        meter.CreateObservableCounter("raftqueue.queue.failed", () => Each(row => row.Failed), "{attempt}", "Total number of failed attempts.");
+            "raftqueue.queue.oldest_ready",
+            () => Each(row => row.OldestReadySeconds),
+            "s",
+            "Time since the oldest ready job became due."
+        );
+        meter.CreateObservableCounter(
+            "raftqueue.queue.enqueued",
+            () => Each(row => row.Enqueued),
+            "{job}",
+            "Total number of enqueued jobs."
+        );
+        meter.CreateObservableCounter(
+            "raftqueue.queue.succeeded",
+            () => Each(row => row.Succeeded),
+            "{job}",
+            "Total number of jobs that succeeded."
+        );
+        meter.CreateObservableCounter(
+            "raftqueue.queue.failed",
+            () => Each(row => row.Failed),
+            "{attempt}",
+            "Total number of failed attempts."
+        );
         return meter;
     }
 
-    private IEnumerable<Measurement<double>> Each(Func<Row, double?> value) => _rows.Where(row => value(row) is not null)
-        .Select(row => new Measurement<double>(value(row)!.Value, new KeyValuePair<string, object?>("queue", row.Queue)));
+    private IEnumerable<Measurement<double>> Each(Func<Row, double?> value) =>
+        _rows
+            .Where(row => value(row) is not null)
+            .Select(row => new Measurement<double>(value(row)!.Value, new KeyValuePair<string, object?>("queue", row.Queue)));
 
     private IEnumerable<Measurement<long>> ReadJobs()
     {
@@ -79,8 +103,11 @@ internal sealed class QueueMetrics : IDisposable
             return []; // the new instruments are observed in this collection too
         }
 
-        return _rows.SelectMany(row => row.Counts.Select((count, state) =>
-            new Measurement<long>(count, new("queue", row.Queue), new("state", ((JobState)state).Text()))));
+        return _rows.SelectMany(row =>
+            row.Counts.Select(
+                (count, state) => new Measurement<long>(count, new("queue", row.Queue), new("state", ((JobState)state).Text()))
+            )
+        );
     }
 
     /// <summary>Reads all queues. Blocking on the apply loop is acceptable, because this thread only collects metrics.</summary>
@@ -96,10 +123,17 @@ internal sealed class QueueMetrics : IDisposable
                 byte[]? after = [];
                 while (after is not null)
                 {
-                    ReadOutcome read = _server.Node.ReadAsync(
-                        new ShardId((ushort)shard), ReadConsistency.Stale, after,
-                        static (store, after, into) => store.WriteQueues(after, QueuesPerRead, int.MaxValue, into) > 0,
-                        timeout.Token).AsTask().GetAwaiter().GetResult();
+                    ReadOutcome read = _server
+                        .Node.ReadAsync(
+                            new ShardId((ushort)shard),
+                            ReadConsistency.Stale,
+                            after,
+                            static (store, after, into) => store.WriteQueues(after, QueuesPerRead, int.MaxValue, into) > 0,
+                            timeout.Token
+                        )
+                        .AsTask()
+                        .GetAwaiter()
+                        .GetResult();
                     after = Add(rows, read.Result.Span) == QueuesPerRead ? Encoding.UTF8.GetBytes(rows[^1].Queue) : null;
                 }
             }
@@ -120,7 +154,8 @@ internal sealed class QueueMetrics : IDisposable
         {
             Invariant.That(QueueView.TryRead(ref reader, out QueueView queue), "a queue in a listing can be decoded");
             long[] counts = new long[JobStates.Count];
-            for (int state = 0; state < counts.Length; state++) counts[state] = queue.CountOf((JobState)state);
+            for (int state = 0; state < counts.Length; state++)
+                counts[state] = queue.CountOf((JobState)state);
             double? oldest = queue.OldestReadyAtMs is { } due ? Math.Max(0, _server.Clock.WallUnixMs - due) / 1000.0 : null;
             string name = Encoding.UTF8.GetString(queue.Name);
             rows.Add(new Row(name, counts, oldest, queue.EnqueuedTotal, queue.SucceededTotal, queue.FailedTotal, queue.Retrying));
@@ -130,5 +165,12 @@ internal sealed class QueueMetrics : IDisposable
     }
 
     private sealed record Row(
-        string Queue, long[] Counts, double? OldestReadySeconds, long Enqueued, long Succeeded, long Failed, long Retrying);
+        string Queue,
+        long[] Counts,
+        double? OldestReadySeconds,
+        long Enqueued,
+        long Succeeded,
+        long Failed,
+        long Retrying
+    );
 }

@@ -6,18 +6,39 @@ namespace RaftQueue.Server.Observability;
 /// <summary>The server's log messages for operators, one line per event.</summary>
 internal static partial class ServerLog
 {
-    [LoggerMessage(1, LogLevel.Information,
-        "raftqueue {Version}: node {NodeId} of cluster {ClusterId}, {Shards} shard(s), data in {DataDirectory}, HTTP at {Http}, peers at {Peer}")]
+    [LoggerMessage(
+        1,
+        LogLevel.Information,
+        "raftqueue {Version}: node {NodeId} of cluster {ClusterId}, {Shards} shard(s), data in {DataDirectory}, "
+            + "HTTP at {Http}, peers at {Peer}"
+    )]
     public static partial void Starting(
-        ILogger logger, string version, int nodeId, string clusterId, int shards, string dataDirectory, string http, string peer);
+        ILogger logger,
+        string version,
+        int nodeId,
+        string clusterId,
+        int shards,
+        string dataDirectory,
+        string http,
+        string peer
+    );
 
-    [LoggerMessage(2, LogLevel.Information, "Durability is quorum-fsync: a change is acknowledged after a majority of the nodes has fsynced it")]
+    [LoggerMessage(
+        2,
+        LogLevel.Information,
+        "Durability is quorum-fsync: a change is acknowledged after a majority of the nodes has fsynced it"
+    )]
     public static partial void DurabilityFsync(ILogger logger);
 
-    [LoggerMessage(3, LogLevel.Warning,
-        "Durability is quorum-memory: a change is acknowledged after a majority has received it, and each node fsyncs it within 50 ms; "
-        + "if nodes lose power or their kernels crash within that window, recently acknowledged jobs, acks and settings may be lost, "
-        + "and one such failure is enough if another node is lagging")]
+    [LoggerMessage(
+        3,
+        LogLevel.Warning,
+        "Durability is quorum-memory: a change is acknowledged after a majority has received it, "
+            + "and each node fsyncs it within 50 ms; "
+            + "if nodes lose power or their kernels crash within that window, recently acknowledged jobs, "
+            + "acks and settings may be lost, "
+            + "and one such failure is enough if another node is lagging"
+    )]
     public static partial void DurabilityMemory(ILogger logger);
 
     [LoggerMessage(4, LogLevel.Information, "Listening for HTTP at {Address}")]
@@ -26,7 +47,11 @@ internal static partial class ServerLog
     [LoggerMessage(5, LogLevel.Warning, "AllowAnonymous is true: any client that can reach {Http} has full access")]
     public static partial void Anonymous(ILogger logger, string http);
 
-    [LoggerMessage(6, LogLevel.Information, "Stopping: {Reason}; transferring leadership and draining in-flight requests for up to {DrainMs} ms")]
+    [LoggerMessage(
+        6,
+        LogLevel.Information,
+        "Stopping: {Reason}; transferring leadership and draining in-flight requests for up to {DrainMs} ms"
+    )]
     public static partial void Stopping(ILogger logger, string reason, int drainMs);
 
     [LoggerMessage(7, LogLevel.Information, "Stopped")]
@@ -50,10 +75,18 @@ internal static partial class ServerLog
     [LoggerMessage(13, LogLevel.Information, "Reloaded the PeerTls certificate; it is valid until {ExpiresAt:u}")]
     public static partial void CertificateRenewed(ILogger logger, DateTimeOffset expiresAt);
 
-    [LoggerMessage(14, LogLevel.Error, "The PeerTls files changed but could not be loaded, so the previous certificate remains in use: {Why}")]
+    [LoggerMessage(
+        14,
+        LogLevel.Error,
+        "The PeerTls files changed but could not be loaded, so the previous certificate remains in use: {Why}"
+    )]
     public static partial void CertificateNotRenewed(ILogger logger, string why);
 
-    [LoggerMessage(15, LogLevel.Warning, "The PeerTls certificate expires at {ExpiresAt:u}; after that, other nodes will reject new connections that use it")]
+    [LoggerMessage(
+        15,
+        LogLevel.Warning,
+        "The PeerTls certificate expires at {ExpiresAt:u}; after that, other nodes will reject new connections that use it"
+    )]
     public static partial void CertificateExpires(ILogger logger, DateTimeOffset expiresAt);
 
     [LoggerMessage(16, LogLevel.Information, "Listening for Faktory clients at {Address}")]

@@ -7,10 +7,17 @@ namespace RaftQueue.Sqs.Actions;
 /// <param name="Request">The raw request.</param>
 /// <param name="Fields">The parsed request parameters.</param>
 /// <param name="CallerGone">Cancelled when the client stops waiting.</param>
-internal sealed record ActionContext(Cluster Cluster, SqsLimits Limits, SqsRequest Request, RequestFields Fields, CancellationToken CallerGone)
+internal sealed record ActionContext(
+    Cluster Cluster,
+    SqsLimits Limits,
+    SqsRequest Request,
+    RequestFields Fields,
+    CancellationToken CallerGone
+)
 {
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
-    public byte[] Queue() => Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
+    public byte[] Queue() =>
+        Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
         : Request.Queue is { } queue ? QueueAddress.Checked(queue)
         : throw new SqsException(SqsError.Missing("QueueUrl"));
 }

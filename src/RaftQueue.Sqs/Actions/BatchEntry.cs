@@ -15,15 +15,27 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     public static IReadOnlyList<BatchEntry> Read(ActionContext context, string action)
     {
         IReadOnlyList<RequestFields> items = context.Fields.Items("Entries", $"{action}RequestEntry");
-        if (items.Count == 0) throw Refused("EmptyBatchRequest", "There should be at least one entry in the request.");
-        if (items.Count > context.Limits.Messages) throw Refused("TooManyEntriesInBatchRequest", $"Maximum number of entries per request are {context.Limits.Messages}. You have sent {items.Count}.");
+        if (items.Count == 0)
+            throw Refused("EmptyBatchRequest", "There should be at least one entry in the request.");
+        if (items.Count > context.Limits.Messages)
+            throw Refused(
+                "TooManyEntriesInBatchRequest",
+                $"Maximum number of entries per request are {context.Limits.Messages}. You have sent {items.Count}."
+            );
         // Some clients omit the ids. The entry's index is used instead.
-        BatchEntry[] entries = [.. items.Select(static (item, index) => new BatchEntry(item.Text("Id") ?? FormattableString.Invariant($"{index}"), item))];
+        BatchEntry[] entries =
+        [
+            .. items.Select(
+                static (item, index) => new BatchEntry(item.Text("Id") ?? FormattableString.Invariant($"{index}"), item)
+            ),
+        ];
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (BatchEntry entry in entries)
         {
-            if (!MessageText.IsValid(entry.Id) || entry.Id.Length is 0 or > 256) throw Refused("InvalidBatchEntryId", "A batch entry id must have 1 to 256 characters.");
-            if (!ids.Add(entry.Id)) throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
+            if (!MessageText.IsValid(entry.Id) || entry.Id.Length is 0 or > 256)
+                throw Refused("InvalidBatchEntryId", "A batch entry id must have 1 to 256 characters.");
+            if (!ids.Add(entry.Id))
+                throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
         }
 
         return entries;
@@ -33,7 +45,10 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     /// Reads a value from each entry, and marks an entry as failed if that throws. Returns the remaining entries with their
     /// values.
     /// </summary>
-    public static IReadOnlyList<(BatchEntry Entry, T Value)> ReadEach<T>(IReadOnlyList<BatchEntry> entries, Func<RequestFields, T> read)
+    public static IReadOnlyList<(BatchEntry Entry, T Value)> ReadEach<T>(
+        IReadOnlyList<BatchEntry> entries,
+        Func<RequestFields, T> read
+    )
     {
         var valid = new List<(BatchEntry Entry, T Value)>(entries.Count);
         foreach (BatchEntry entry in entries)
@@ -54,21 +69,36 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     /// <summary>Returns a writer for the response, which lists the outcome of every entry.</summary>
     /// <param name="action">See <see cref="Read"/>.</param>
     /// <param name="writeMore">Writes the fields of a successful entry other than its id.</param>
-    public static Action<ReplyWriter> Respond(string action, IReadOnlyList<BatchEntry> entries, Action<ReplyWriter, BatchEntry>? writeMore = null) => reply =>
-    {
-        reply.Items("Successful", $"{action}ResultEntry", [.. entries.Where(static entry => entry.Error is null)], (writer, entry) =>
+    public static Action<ReplyWriter> Respond(
+        string action,
+        IReadOnlyList<BatchEntry> entries,
+        Action<ReplyWriter, BatchEntry>? writeMore = null
+    ) =>
+        reply =>
         {
-            writer.Text("Id", entry.Id);
-            writeMore?.Invoke(writer, entry);
-        });
-        reply.Items("Failed", "BatchResultErrorEntry", [.. entries.Where(static entry => entry.Error is not null)], static (writer, entry) =>
-        {
-            writer.Text("Id", entry.Id);
-            writer.Flag("SenderFault", entry.Error!.IsSenderFault);
-            writer.Text("Code", entry.Error.Code);
-            writer.Text("Message", MessageText.Sanitize(entry.Error.Message));
-        });
-    };
+            reply.Items(
+                "Successful",
+                $"{action}ResultEntry",
+                [.. entries.Where(static entry => entry.Error is null)],
+                (writer, entry) =>
+                {
+                    writer.Text("Id", entry.Id);
+                    writeMore?.Invoke(writer, entry);
+                }
+            );
+            reply.Items(
+                "Failed",
+                "BatchResultErrorEntry",
+                [.. entries.Where(static entry => entry.Error is not null)],
+                static (writer, entry) =>
+                {
+                    writer.Text("Id", entry.Id);
+                    writer.Flag("SenderFault", entry.Error!.IsSenderFault);
+                    writer.Text("Code", entry.Error.Code);
+                    writer.Text("Message", MessageText.Sanitize(entry.Error.Message));
+                }
+            );
+        };
 
     private string Id => id;
 

@@ -12,36 +12,54 @@ namespace RaftQueue.Sqs.Actions;
 /// <summary>The actions that delete a received message or change its visibility.</summary>
 internal static class Finishing
 {
-    private static readonly SqsError BadHandle = new(400, "ReceiptHandleIsInvalid", "The input receipt handle is invalid, or the message has since been received again.");
+    private static readonly SqsError BadHandle = new(
+        400,
+        "ReceiptHandleIsInvalid",
+        "The input receipt handle is invalid, or the message has since been received again."
+    );
 
     public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
     {
         context.Queue();
         string handle = context.Fields.Required("ReceiptHandle");
-        return await DeleteAsync(context, [handle]).ConfigureAwait(false) is [{ } error] ? throw new SqsException(error) : SqsAction.WriteNothing;
+        return await DeleteAsync(context, [handle]).ConfigureAwait(false) is [{ } error]
+            ? throw new SqsException(error)
+            : SqsAction.WriteNothing;
     }
 
     public static async Task<Action<ReplyWriter>> ChangeVisibilityAsync(ActionContext context)
     {
         context.Queue();
         Visibility change = Visibility.Read(context.Fields, context.Limits);
-        return await ChangeVisibilityAsync(context, [change]).ConfigureAwait(false) is [{ } error] ? throw new SqsException(error) : SqsAction.WriteNothing;
+        return await ChangeVisibilityAsync(context, [change]).ConfigureAwait(false) is [{ } error]
+            ? throw new SqsException(error)
+            : SqsAction.WriteNothing;
     }
 
     public static Task<Action<ReplyWriter>> DeleteBatchAsync(ActionContext context) =>
         FinishBatchAsync(context, "DeleteMessageBatch", static fields => fields.Required("ReceiptHandle"), DeleteAsync);
 
     public static Task<Action<ReplyWriter>> ChangeVisibilityBatchAsync(ActionContext context) =>
-        FinishBatchAsync(context, "ChangeMessageVisibilityBatch", fields => Visibility.Read(fields, context.Limits), ChangeVisibilityAsync);
+        FinishBatchAsync(
+            context,
+            "ChangeMessageVisibilityBatch",
+            fields => Visibility.Read(fields, context.Limits),
+            ChangeVisibilityAsync
+        );
 
     private static async Task<Action<ReplyWriter>> FinishBatchAsync<T>(
-        ActionContext context, string action, Func<RequestFields, T> read, Func<ActionContext, IReadOnlyList<T>, Task<IReadOnlyList<SqsError?>>> finish)
+        ActionContext context,
+        string action,
+        Func<RequestFields, T> read,
+        Func<ActionContext, IReadOnlyList<T>, Task<IReadOnlyList<SqsError?>>> finish
+    )
     {
         context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, action);
         IReadOnlyList<(BatchEntry Entry, T Value)> valid = BatchEntry.ReadEach(entries, read);
         IReadOnlyList<SqsError?> errors = await finish(context, [.. valid.Select(static one => one.Value)]).ConfigureAwait(false);
-        for (int i = 0; i < valid.Count; i++) valid[i].Entry.Error = errors[i];
+        for (int i = 0; i < valid.Count; i++)
+            valid[i].Entry.Error = errors[i];
         return BatchEntry.Respond(action, entries);
     }
 
@@ -51,14 +69,20 @@ internal static class Finishing
     /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
-        IReadOnlyList<TokenResult> results = await context.Cluster.FinishAsync(() => BatchOf(context, CommandType.Ack, handles, static _ => default), context.CallerGone).ConfigureAwait(false);
+        IReadOnlyList<TokenResult> results = await context
+            .Cluster.FinishAsync(() => BatchOf(context, CommandType.Ack, handles, static _ => default), context.CallerGone)
+            .ConfigureAwait(false);
         bool isFifo = QueueState.IsFifoName(context.Queue());
         var errors = new SqsError?[handles.Count];
         for (int i = 0; i < errors.Length; i++)
         {
-            bool isLate = LeaseToken.TryParse(Encoding.UTF8.GetBytes(handles[i]), out LeaseToken lease) && results[i].State == TokenState.LeaseLost;
-            if (!isLate) errors[i] = ErrorOf(results[i]);
-            else if (isFifo) await CancelAsync(context, lease.Job).ConfigureAwait(false);
+            bool isLate =
+                LeaseToken.TryParse(Encoding.UTF8.GetBytes(handles[i]), out LeaseToken lease)
+                && results[i].State == TokenState.LeaseLost;
+            if (!isLate)
+                errors[i] = ErrorOf(results[i]);
+            else if (isFifo)
+                await CancelAsync(context, lease.Job).ConfigureAwait(false);
         }
 
         return errors;
@@ -70,48 +94,78 @@ internal static class Finishing
     /// </summary>
     private static async Task CancelAsync(ActionContext context, JobId job)
     {
-        if (job.Shard.Value >= context.Cluster.Node.Shards.Count) return;
+        if (job.Shard.Value >= context.Cluster.Node.Shards.Count)
+            return;
         using var command = new PooledBuffer();
         CancelOrRetryCommand.Write(new MessagePackWriter(command), default, job, ifVersion: null);
-        CommandOutcome outcome = await context.Cluster.SubmitAsync(job.Shard, CommandType.Cancel, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);
-        if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound) return; // the job has already finished
-        if (Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
+        CommandOutcome outcome = await context
+            .Cluster.SubmitAsync(job.Shard, CommandType.Cancel, command.WrittenSpan.ToArray(), context.CallerGone)
+            .ConfigureAwait(false);
+        if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound)
+            return; // the job has already finished
+        if (Cluster.ErrorOf(outcome) is { } error)
+            throw new SqsException(error);
     }
 
     /// <summary>Returns an error or null for each change.</summary>
-    private static async Task<IReadOnlyList<SqsError?>> ChangeVisibilityAsync(ActionContext context, IReadOnlyList<Visibility> changes)
+    private static async Task<IReadOnlyList<SqsError?>> ChangeVisibilityAsync(
+        ActionContext context,
+        IReadOnlyList<Visibility> changes
+    )
     {
         var errors = new SqsError?[changes.Count];
-        foreach (IGrouping<CommandType, int> verb in Enumerable.Range(0, changes.Count).GroupBy(i => changes[i].LeaseMs == 0 ? CommandType.Nack : CommandType.Extend))
+        foreach (
+            IGrouping<CommandType, int> verb in Enumerable
+                .Range(0, changes.Count)
+                .GroupBy(i => changes[i].LeaseMs == 0 ? CommandType.Nack : CommandType.Extend)
+        )
         {
             int[] indexes = [.. verb];
-            IReadOnlyList<TokenResult> results = await context.Cluster.FinishAsync(
-                () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs), context.CallerGone).ConfigureAwait(false);
-            for (int i = 0; i < indexes.Length; i++) errors[indexes[i]] = ErrorOf(results[i]);
+            IReadOnlyList<TokenResult> results = await context
+                .Cluster.FinishAsync(
+                    () =>
+                        BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
+                    context.CallerGone
+                )
+                .ConfigureAwait(false);
+            for (int i = 0; i < indexes.Length; i++)
+                errors[indexes[i]] = ErrorOf(results[i]);
         }
 
         return errors;
     }
 
-    private static TokenBatch BatchOf(ActionContext context, CommandType verb, IReadOnlyList<string> handles, Func<int, long> leaseMs)
+    private static TokenBatch BatchOf(
+        ActionContext context,
+        CommandType verb,
+        IReadOnlyList<string> handles,
+        Func<int, long> leaseMs
+    )
     {
         var batch = new TokenBatch(verb, context.Cluster.Node.Shards.Count, key: null);
         for (int i = 0; i < handles.Count; i++)
         {
             // The zero delay makes a released message available again immediately.
-            var update = new LeaseUpdate { LeaseMs = leaseMs(i), Job = new JobSpec { DelayMs = 0 } };
+            var update = new LeaseUpdate
+            {
+                LeaseMs = leaseMs(i),
+                Job = new JobSpec { DelayMs = 0 },
+            };
             batch.Add(Encoding.UTF8.GetBytes(handles[i]), update);
         }
 
         return batch;
     }
 
-    private static SqsError? ErrorOf(in TokenResult result) => result.State switch
-    {
-        TokenState.Ok => null,
-        TokenState.NotApplied or TokenState.Unknown => SqsError.Unavailable("The cluster currently has no leader. Retry the request."),
-        _ => BadHandle,
-    };
+    private static SqsError? ErrorOf(in TokenResult result) =>
+        result.State switch
+        {
+            TokenState.Ok => null,
+            TokenState.NotApplied or TokenState.Unknown => SqsError.Unavailable(
+                "The cluster currently has no leader. Retry the request."
+            ),
+            _ => BadHandle,
+        };
 
     /// <summary>A change of one message's visibility timeout.</summary>
     /// <param name="Handle">The message's receipt handle.</param>
@@ -121,7 +175,10 @@ internal static class Finishing
         public static Visibility Read(RequestFields fields, SqsLimits limits)
         {
             long? seconds = fields.Number("VisibilityTimeout", 0, limits.MaxLeaseMs / 1000);
-            return new Visibility(fields.Required("ReceiptHandle"), 1000 * (seconds ?? throw new SqsException(SqsError.Missing("VisibilityTimeout"))));
+            return new Visibility(
+                fields.Required("ReceiptHandle"),
+                1000 * (seconds ?? throw new SqsException(SqsError.Missing("VisibilityTimeout")))
+            );
         }
     }
 }

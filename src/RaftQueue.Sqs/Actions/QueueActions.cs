@@ -22,10 +22,14 @@ internal static class QueueActions
     {
         byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
         var patch = new SettingsPatch();
-        QueueState before = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
+        QueueState before = await context
+            .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
+            .ConfigureAwait(false);
         // A queue without settings would be removed together with its last message.
-        if (before.Settings.Defaults.LeaseMs is null) patch.SetDefault("leaseMs", DefaultLeaseMs);
-        if (before.StoredAttribute(QueueAttributes.Created) is null) Stamp(context, patch, QueueAttributes.Created);
+        if (before.Settings.Defaults.LeaseMs is null)
+            patch.SetDefault("leaseMs", DefaultLeaseMs);
+        if (before.StoredAttribute(QueueAttributes.Created) is null)
+            Stamp(context, patch, QueueAttributes.Created);
         QueueTags.Add(context.Fields.Pairs("tags", "Tag"), patch);
         await SetAttributesAsync(context, queue, patch).ConfigureAwait(false);
         return AddressOf(context, queue);
@@ -39,14 +43,26 @@ internal static class QueueActions
 
     /// <summary>Deletes the queue with all its messages, including those in flight.</summary>
     public static Task<Action<ReplyWriter>> DeleteAsync(ActionContext context) =>
-        ClearAsync(context, CommandType.DeleteQueue, static (command, queue) => DeleteQueueCommand.Write(new MessagePackWriter(command), default, queue, force: true));
+        ClearAsync(context, CommandType.DeleteQueue, static (command, queue) =>
+            DeleteQueueCommand.Write(new MessagePackWriter(command), default, queue, force: true)
+        );
 
     /// <summary>Purges the queue. In-flight messages are cancelled so that they are not redelivered.</summary>
     public static async Task<Action<ReplyWriter>> PurgeAsync(ActionContext context)
     {
-        await ClearAsync(context, CommandType.Purge, static (command, queue) => QueueCommand.Write(new MessagePackWriter(command), default, queue)).ConfigureAwait(false);
-        return await ClearAsync(context, CommandType.Bulk, static (command, queue) => BulkCommand.Write(
-            new MessagePackWriter(command), default, BulkAction.Cancel, new JobFilter { Queue = queue, States = 1 << (int)JobState.Leased })).ConfigureAwait(false);
+        await ClearAsync(context, CommandType.Purge, static (command, queue) =>
+                QueueCommand.Write(new MessagePackWriter(command), default, queue)
+            )
+            .ConfigureAwait(false);
+        return await ClearAsync(context, CommandType.Bulk, static (command, queue) =>
+                BulkCommand.Write(
+                    new MessagePackWriter(command),
+                    default,
+                    BulkAction.Cancel,
+                    new JobFilter { Queue = queue, States = 1 << (int)JobState.Leased }
+                )
+            )
+            .ConfigureAwait(false);
     }
 
     public static Task<Action<ReplyWriter>> GetAddressAsync(ActionContext context) =>
@@ -56,7 +72,9 @@ internal static class QueueActions
     {
         byte[] queue = context.Queue();
         IReadOnlyList<string> requested = context.Fields.Texts("AttributeNames", "AttributeName");
-        QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
+        QueueState state = await context
+            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .ConfigureAwait(false);
         IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, requested, context.Limits);
         return reply => reply.Pairs("Attributes", "Attribute", attributes);
     }
@@ -65,7 +83,10 @@ internal static class QueueActions
         reply => reply.Text("QueueUrl", QueueAddress.Of(context.Request.BaseAddress, Encoding.ASCII.GetString(queue)));
 
     private static void Stamp(ActionContext context, SettingsPatch patch, string attribute) =>
-        patch.SetHeader(QueueState.AttributePrefix + attribute, (context.Cluster.UnixMs / 1000).ToString(CultureInfo.InvariantCulture));
+        patch.SetHeader(
+            QueueState.AttributePrefix + attribute,
+            (context.Cluster.UnixMs / 1000).ToString(CultureInfo.InvariantCulture)
+        );
 
     private static async Task SetAttributesAsync(ActionContext context, byte[] queue, SettingsPatch patch)
     {
@@ -73,7 +94,8 @@ internal static class QueueActions
         QueueAttributes.Set(attributes, queue, context.Limits, patch);
         await ChangeAsync(context, queue, patch).ConfigureAwait(false);
         string? redrive = attributes.LastOrDefault(static one => one.Key == "RedrivePolicy").Value;
-        if (!string.IsNullOrEmpty(redrive)) await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue).ConfigureAwait(false);
+        if (!string.IsNullOrEmpty(redrive))
+            await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -83,30 +105,53 @@ internal static class QueueActions
     /// </summary>
     private static async Task ConfigureDeadLetterQueueAsync(ActionContext context, byte[] queue)
     {
-        QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
+        QueueState state = await context
+            .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
+            .ConfigureAwait(false);
         var patch = new SettingsPatch();
-        if (state.Settings.Defaults.MaxAttempts is null) patch.SetDefault("maxAttempts", NewMessage.UnlimitedAttempts);
-        if (state.Settings.Defaults.Retry is null) patch.SetDefault("retry", new Dictionary<string, object?>(StringComparer.Ordinal) { ["backoff"] = "fixed", ["baseMs"] = 0L, ["jitterPpm"] = 0L });
+        if (state.Settings.Defaults.MaxAttempts is null)
+            patch.SetDefault("maxAttempts", NewMessage.UnlimitedAttempts);
+        if (state.Settings.Defaults.Retry is null)
+            patch.SetDefault(
+                "retry",
+                new Dictionary<string, object?>(StringComparer.Ordinal)
+                {
+                    ["backoff"] = "fixed",
+                    ["baseMs"] = 0L,
+                    ["jitterPpm"] = 0L,
+                }
+            );
         await ChangeAsync(context, queue, patch).ConfigureAwait(false);
     }
 
-    private static async Task<Action<ReplyWriter>> ClearAsync(ActionContext context, CommandType type, Action<PooledBuffer, byte[]> write)
+    private static async Task<Action<ReplyWriter>> ClearAsync(
+        ActionContext context,
+        CommandType type,
+        Action<PooledBuffer, byte[]> write
+    )
     {
         byte[] queue = context.Queue();
         using var command = new PooledBuffer();
         write(command, queue);
-        CommandOutcome outcome = await context.Cluster.SubmitAsync(queue, type, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);
+        CommandOutcome outcome = await context
+            .Cluster.SubmitAsync(queue, type, command.WrittenSpan.ToArray(), context.CallerGone)
+            .ConfigureAwait(false);
         // A queue that does not exist is already empty.
-        if (outcome.Code != ResultCode.QueueNotFound && Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
+        if (outcome.Code != ResultCode.QueueNotFound && Cluster.ErrorOf(outcome) is { } error)
+            throw new SqsException(error);
         return SqsAction.WriteNothing;
     }
 
     /// <summary>Applies the patch, and creates the queue if it does not exist.</summary>
     public static async Task ChangeAsync(ActionContext context, byte[] queue, SettingsPatch patch)
     {
-        if (patch.IsEmpty) return;
+        if (patch.IsEmpty)
+            return;
         Stamp(context, patch, QueueAttributes.Modified);
-        CommandOutcome outcome = await context.Cluster.SubmitAsync(queue, CommandType.PutQueue, patch.ToCommand(queue), context.CallerGone).ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
+        CommandOutcome outcome = await context
+            .Cluster.SubmitAsync(queue, CommandType.PutQueue, patch.ToCommand(queue), context.CallerGone)
+            .ConfigureAwait(false);
+        if (Cluster.ErrorOf(outcome) is { } error)
+            throw new SqsException(error);
     }
 }

@@ -11,7 +11,9 @@ internal static class QueueListing
 {
     private const int PageRows = 1000;
 
-    private static readonly NamedRows Rows = new(static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into));
+    private static readonly NamedRows Rows = new(
+        static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into)
+    );
 
     /// <summary>
     /// Lists queues. Without <c>MaxResults</c> it returns all of them, because most clients never request a second page.
@@ -22,17 +24,22 @@ internal static class QueueListing
         int maxResults = (int)(context.Fields.Number("MaxResults", 1, PageRows) ?? int.MaxValue - 1);
         string after = context.Fields.Text("NextToken") ?? "";
         var names = new List<string>();
-        for (bool hasMore = true; hasMore && names.Count <= maxResults;)
+        for (bool hasMore = true; hasMore && names.Count <= maxResults; )
         {
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after).ConfigureAwait(false);
             names.AddRange(rows.Select(static row => row.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal)));
-            if (rows.Count > 0) after = rows[^1].Name;
+            if (rows.Count > 0)
+                after = rows[^1].Name;
         }
 
         string? next = names.Count > maxResults ? names[maxResults - 1] : null;
         return reply =>
         {
-            reply.Texts("QueueUrls", "QueueUrl", names.Take(maxResults).Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
+            reply.Texts(
+                "QueueUrls",
+                "QueueUrl",
+                names.Take(maxResults).Select(name => QueueAddress.Of(context.Request.BaseAddress, name))
+            );
             reply.TextIfAny("NextToken", next);
         };
     }
@@ -42,11 +49,17 @@ internal static class QueueListing
     {
         var sources = new List<string>();
         string after = "";
-        for (bool hasMore = true; hasMore;)
+        for (bool hasMore = true; hasMore; )
         {
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after).ConfigureAwait(false);
-            sources.AddRange(rows.Where(row => QueueState.Read([], row.Encoded.Span).Settings.DeadLetterQueue.AsSpan().SequenceEqual(deadLetterQueue)).Select(static row => row.Name));
-            if (rows.Count > 0) after = rows[^1].Name;
+            sources.AddRange(
+                rows.Where(row =>
+                        QueueState.Read([], row.Encoded.Span).Settings.DeadLetterQueue.AsSpan().SequenceEqual(deadLetterQueue)
+                    )
+                    .Select(static row => row.Name)
+            );
+            if (rows.Count > 0)
+                after = rows[^1].Name;
         }
 
         return sources;
@@ -54,8 +67,15 @@ internal static class QueueListing
 
     private static async Task<(IReadOnlyList<NamedRows.Row> Rows, bool HasMore)> ReadAsync(ActionContext context, string after)
     {
-        ReadOutcome[] reads = await Rows.ReadAsync(context.Cluster.Node, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows).ConfigureAwait(false);
-        if (Array.Exists(reads, static read => !read.Decided)) throw new SqsException(SqsError.Unavailable("This node has no state yet."));
+        ReadOutcome[] reads = await Rows.ReadAsync(
+                context.Cluster.Node,
+                ReadConsistency.Stale,
+                Encoding.UTF8.GetBytes(after),
+                PageRows
+            )
+            .ConfigureAwait(false);
+        if (Array.Exists(reads, static read => !read.Decided))
+            throw new SqsException(SqsError.Unavailable("This node has no state yet."));
         return NamedRows.Merge(reads, PageRows);
     }
 }

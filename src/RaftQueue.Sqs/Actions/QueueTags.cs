@@ -23,14 +23,17 @@ internal static class QueueTags
     {
         byte[] queue = context.Queue();
         var patch = new SettingsPatch();
-        foreach (string key in context.Fields.Texts("TagKeys", "TagKey")) patch.SetHeader(QueueState.TagPrefix + key, null);
+        foreach (string key in context.Fields.Texts("TagKeys", "TagKey"))
+            patch.SetHeader(QueueState.TagPrefix + key, null);
         await QueueActions.ChangeAsync(context, queue, patch).ConfigureAwait(false);
         return SqsAction.WriteNothing;
     }
 
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
-        QueueState state = await context.Cluster.ReadQueueAsync(context.Queue(), ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
+        QueueState state = await context
+            .Cluster.ReadQueueAsync(context.Queue(), ReadConsistency.Stale, context.CallerGone)
+            .ConfigureAwait(false);
         return reply => reply.Pairs("Tags", "Tag", state.Tags);
     }
 
@@ -39,8 +42,18 @@ internal static class QueueTags
     {
         foreach ((string key, string value) in tags)
         {
-            bool isValid = key.Length > 0 && MessageText.IsValid(key) && MessageText.IsValid(value) && Encoding.UTF8.GetByteCount(key) + Encoding.UTF8.GetByteCount(value) <= MaxBytes;
-            if (!isValid) throw new SqsException(SqsError.Invalid($"The tag {MessageText.Sanitize(key[..Math.Min(key.Length, 128)])} is empty, too long, or has invalid characters."));
+            bool isValid =
+                key.Length > 0
+                && MessageText.IsValid(key)
+                && MessageText.IsValid(value)
+                && Encoding.UTF8.GetByteCount(key) + Encoding.UTF8.GetByteCount(value) <= MaxBytes;
+            if (!isValid)
+                throw new SqsException(
+                    SqsError.Invalid(
+                        $"The tag {MessageText.Sanitize(key[..Math.Min(key.Length, 128)])} is empty, too long, "
+                            + $"or has invalid characters."
+                    )
+                );
             patch.SetHeader(QueueState.TagPrefix + key, value);
         }
     }

@@ -22,29 +22,48 @@ internal static class Receiving
         int maxMessages = (int)(fields.Number("MaxNumberOfMessages", 1, context.Limits.Messages) ?? 1);
         long? leaseMs = fields.Number("VisibilityTimeout", 0, context.Limits.MaxLeaseMs / 1000) * 1000;
         long? waitMs = fields.Number("WaitTimeSeconds", 0, context.Limits.WaitMs / 1000) * 1000;
-        IReadOnlyList<string> systemAttributes = [.. fields.Texts("AttributeNames", "AttributeName"), .. fields.Texts("MessageSystemAttributeNames", "MessageSystemAttributeName")];
+        IReadOnlyList<string> systemAttributes =
+        [
+            .. fields.Texts("AttributeNames", "AttributeName"),
+            .. fields.Texts("MessageSystemAttributeNames", "MessageSystemAttributeName"),
+        ];
         IReadOnlyList<string> attributes = fields.Texts("MessageAttributeNames", "MessageAttributeName");
-        if (systemAttributes.Count + attributes.Count > MaxNames) throw new SqsException(SqsError.Invalid($"The request names more than {MaxNames} attributes."));
-        IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(context, Order, waitMs ?? await DefaultWaitMsAsync(context, queue).ConfigureAwait(false)).ConfigureAwait(false);
-        return reply => reply.Items("Messages", "Message", messages, (writer, message) => message.Write(writer, systemAttributes, attributes));
+        if (systemAttributes.Count + attributes.Count > MaxNames)
+            throw new SqsException(SqsError.Invalid($"The request names more than {MaxNames} attributes."));
+        IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(
+                context,
+                Order,
+                waitMs ?? await DefaultWaitMsAsync(context, queue).ConfigureAwait(false)
+            )
+            .ConfigureAwait(false);
+        return reply =>
+            reply.Items("Messages", "Message", messages, (writer, message) =>
+                message.Write(writer, systemAttributes, attributes)
+            );
 
-        LeaseParameters Order(long wait) => new()
-        {
-            Queues = [queue],
-            MaxJobs = maxMessages,
-            MaxBytes = context.Limits.ReceivedBytes,
-            LeaseMs = leaseMs is { } given ? Math.Max(given, context.Limits.MinLeaseMs) : null,
-            WaitMs = wait,
-            Key = QueueState.IsFifoName(queue) ? KeyOf(context, queue) : null,
-            Worker = Encoding.UTF8.GetBytes(context.Request.Worker),
-        };
+        LeaseParameters Order(long wait) =>
+            new()
+            {
+                Queues = [queue],
+                MaxJobs = maxMessages,
+                MaxBytes = context.Limits.ReceivedBytes,
+                LeaseMs = leaseMs is { } given ? Math.Max(given, context.Limits.MinLeaseMs) : null,
+                WaitMs = wait,
+                Key = QueueState.IsFifoName(queue) ? KeyOf(context, queue) : null,
+                Worker = Encoding.UTF8.GetBytes(context.Request.Worker),
+            };
     }
 
-    private static async Task<IReadOnlyList<ReceivedMessage>> LeaseAsync(ActionContext context, Func<long, LeaseParameters> order, long waitMs)
+    private static async Task<IReadOnlyList<ReceivedMessage>> LeaseAsync(
+        ActionContext context,
+        Func<long, LeaseParameters> order,
+        long waitMs
+    )
     {
         LeaseOutcome outcome = await context.Cluster.LeaseAsync(order, waitMs, context.CallerGone).ConfigureAwait(false);
         context.CallerGone.ThrowIfCancellationRequested();
-        if (outcome.IsGrant) return Read(outcome.Leased);
+        if (outcome.IsGrant)
+            return Read(outcome.Leased);
         // An outage is not reported as an error to a polling client. The client receives no messages instead.
         return Cluster.ErrorOf(outcome.Leased) is { IsSenderFault: true } error ? throw new SqsException(error) : [];
     }
@@ -60,19 +79,29 @@ internal static class Receiving
 
     private static async Task<long> DefaultWaitMsAsync(ActionContext context, byte[] queue)
     {
-        QueueState state = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
-        bool isSet = long.TryParse(state.StoredAttribute(QueueAttributes.ReceiveWait), NumberStyles.None, CultureInfo.InvariantCulture, out long seconds);
+        QueueState state = await context
+            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .ConfigureAwait(false);
+        bool isSet = long.TryParse(
+            state.StoredAttribute(QueueAttributes.ReceiveWait),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out long seconds
+        );
         return isSet ? 1000 * Math.Min(seconds, context.Limits.WaitMs / 1000) : 0;
     }
 
     private static ReceivedMessage[] Read(in CommandOutcome leased)
     {
-        bool isRead = CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result) & result.Body.TryReadArrayHeader(out int count);
+        bool isRead =
+            CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)
+            & result.Body.TryReadArrayHeader(out int count);
         var messages = new ReceivedMessage[count];
         for (int i = 0; i < count && isRead; i++)
         {
             isRead = GrantView.TryRead(ref result.Body, out GrantView grant);
-            if (isRead) messages[i] = new ReceivedMessage(leased.Shard, grant);
+            if (isRead)
+                messages[i] = new ReceivedMessage(leased.Shard, grant);
         }
 
         Invariant.That(isRead, "the result of a lease can be decoded");

@@ -15,7 +15,8 @@ internal static class Redriving
     public static async Task<Action<ReplyWriter>> ListSourcesAsync(ActionContext context)
     {
         IReadOnlyList<string> sources = await QueueListing.SourcesOfAsync(context, context.Queue()).ConfigureAwait(false);
-        return reply => reply.Texts("queueUrls", "QueueUrl", sources.Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
+        return reply =>
+            reply.Texts("queueUrls", "QueueUrl", sources.Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
     }
 
     /// <summary>
@@ -24,13 +25,22 @@ internal static class Redriving
     public static async Task<Action<ReplyWriter>> StartAsync(ActionContext context)
     {
         byte[] from = QueueAddress.ParseArn(context.Fields.Required("SourceArn"));
-        byte[] to = context.Fields.Text("DestinationArn") is { Length: > 0 } destination ? QueueAddress.ParseArn(destination)
-            : await QueueListing.SourcesOfAsync(context, from).ConfigureAwait(false) is [var source] ? Encoding.ASCII.GetBytes(source)
-            : throw new SqsException(SqsError.Invalid("DestinationArn is required, because SourceArn is not the dead-letter queue of exactly one queue."));
+        byte[] to =
+            context.Fields.Text("DestinationArn") is { Length: > 0 } destination ? QueueAddress.ParseArn(destination)
+            : await QueueListing.SourcesOfAsync(context, from).ConfigureAwait(false) is [var source]
+                ? Encoding.ASCII.GetBytes(source)
+            : throw new SqsException(
+                SqsError.Invalid(
+                    "DestinationArn is required, because SourceArn is not the dead-letter queue of exactly one queue."
+                )
+            );
         using var command = new PooledBuffer();
         BulkCommand.Write(new MessagePackWriter(command), default, BulkAction.Move, new JobFilter { Queue = from }, to);
-        CommandOutcome outcome = await context.Cluster.SubmitAsync(from, CommandType.Bulk, command.WrittenSpan.ToArray(), context.CallerGone).ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
+        CommandOutcome outcome = await context
+            .Cluster.SubmitAsync(from, CommandType.Bulk, command.WrittenSpan.ToArray(), context.CallerGone)
+            .ConfigureAwait(false);
+        if (Cluster.ErrorOf(outcome) is { } error)
+            throw new SqsException(error);
         string handle = OperationService.NameOf(new ShardOutcomes([outcome])).ToString();
         return reply => reply.Text("TaskHandle", handle);
     }

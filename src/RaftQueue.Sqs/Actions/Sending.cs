@@ -30,11 +30,19 @@ internal static class Sending
         byte[] queue = context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, Action);
         QueueState state = await FindQueueAsync(context, queue).ConfigureAwait(false);
-        IReadOnlyList<(BatchEntry Entry, NewMessage Message)> valid = BatchEntry.ReadEach(entries, fields => NewMessage.Read(fields, context.Limits.MessageBytes, state));
-        JobId[] ids = valid.Count == 0 ? [] : await EnqueueAsync(context, queue, [.. valid.Select(static one => one.Message)]).ConfigureAwait(false);
+        IReadOnlyList<(BatchEntry Entry, NewMessage Message)> valid = BatchEntry.ReadEach(entries, fields =>
+            NewMessage.Read(fields, context.Limits.MessageBytes, state)
+        );
+        JobId[] ids =
+            valid.Count == 0
+                ? []
+                : await EnqueueAsync(context, queue, [.. valid.Select(static one => one.Message)]).ConfigureAwait(false);
         var sent = new Dictionary<BatchEntry, (NewMessage Message, JobId Id)>();
-        for (int i = 0; i < ids.Length; i++) sent.Add(valid[i].Entry, (valid[i].Message, ids[i]));
-        return BatchEntry.Respond(Action, entries, (reply, entry) => WriteSent(reply, state, sent[entry].Message, sent[entry].Id));
+        for (int i = 0; i < ids.Length; i++)
+            sent.Add(valid[i].Entry, (valid[i].Message, ids[i]));
+        return BatchEntry.Respond(Action, entries, (reply, entry) =>
+            WriteSent(reply, state, sent[entry].Message, sent[entry].Id)
+        );
     }
 
     /// <summary>
@@ -43,8 +51,12 @@ internal static class Sending
     /// </summary>
     private static async Task<QueueState> FindQueueAsync(ActionContext context, byte[] queue)
     {
-        QueueState known = await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone).ConfigureAwait(false);
-        return known.Exists ? known : await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
+        QueueState known = await context
+            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .ConfigureAwait(false);
+        return known.Exists
+            ? known
+            : await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
     }
 
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)
@@ -53,17 +65,24 @@ internal static class Sending
         reply.Text("MD5OfMessageBody", message.BodyChecksum);
         reply.TextIfAny("MD5OfMessageAttributes", message.AttributeChecksum);
         reply.TextIfAny("MD5OfMessageSystemAttributes", message.SystemAttributeChecksum);
-        if (queue.IsFifo) reply.Text(SystemAttributes.SequenceNumber, SystemAttributes.SequenceNumberOf(id.Sequence));
+        if (queue.IsFifo)
+            reply.Text(SystemAttributes.SequenceNumber, SystemAttributes.SequenceNumberOf(id.Sequence));
     }
 
     /// <summary>Enqueues the messages atomically and returns their ids in the same order.</summary>
     private static async Task<JobId[]> EnqueueAsync(ActionContext context, byte[] queue, IReadOnlyList<NewMessage> messages)
     {
         IdempotencyKey key = KeyOf(context.Request, queue);
-        CommandOutcome outcome = await context.Cluster.EnqueueAsync(queue, CommandOf(queue, messages, key, context.Cluster.UnixMs), context.CallerGone).ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error) throw new SqsException(error);
+        CommandOutcome outcome = await context
+            .Cluster.EnqueueAsync(queue, CommandOf(queue, messages, key, context.Cluster.UnixMs), context.CallerGone)
+            .ConfigureAwait(false);
+        if (Cluster.ErrorOf(outcome) is { } error)
+            throw new SqsException(error);
         var ids = new JobId[messages.Count];
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result) && result.Body.TryReadArrayHeader(out int count) && count == ids.Length;
+        bool isRead =
+            CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
+            && result.Body.TryReadArrayHeader(out int count)
+            && count == ids.Length;
         for (int i = 0; i < ids.Length && isRead; i++)
         {
             isRead = EnqueueRow.TryRead(ref result.Body, out EnqueueRow row);
@@ -74,12 +93,18 @@ internal static class Sending
         return ids;
     }
 
-    private static ReadOnlyMemory<byte> CommandOf(byte[] queue, IReadOnlyList<NewMessage> messages, IdempotencyKey key, long nowMs)
+    private static ReadOnlyMemory<byte> CommandOf(
+        byte[] queue,
+        IReadOnlyList<NewMessage> messages,
+        IdempotencyKey key,
+        long nowMs
+    )
     {
         using var command = new PooledBuffer();
         var writer = new MessagePackWriter(command);
         EnqueueCommand.WriteStart(writer, key.Envelope, queue, single: false, messages.Count);
-        foreach (NewMessage message in messages) message.Write(writer, nowMs);
+        foreach (NewMessage message in messages)
+            message.Write(writer, nowMs);
         return command.Detach();
     }
 

@@ -37,7 +37,5 @@ internal sealed record SqsAction(string Name, Func<ActionContext, Task<Action<Re
     public static SqsAction? Named(string name) => All.GetValueOrDefault(name);
 
     /// <summary>Writes the response of an action that returns no data.</summary>
-    public static void WriteNothing(ReplyWriter reply)
-    {
-    }
+    public static void WriteNothing(ReplyWriter reply) { }
 }

@@ -20,7 +20,8 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
     /// <summary>Returns the task in a message body, or null if the message is not from Celery.</summary>
     public static CeleryTask? Find(string body)
     {
-        if (JsonOf(body) is not { } json || json.AsSpan().IndexOf("\"task\""u8) < 0) return null;
+        if (JsonOf(body) is not { } json || json.AsSpan().IndexOf("\"task\""u8) < 0)
+            return null;
         try
         {
             using JsonDocument document = JsonDocument.Parse(json);
@@ -35,30 +36,53 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
     /// <summary>Returns the JSON in a body. Kombu sends its messages as base64-encoded JSON.</summary>
     private static byte[]? JsonOf(string body)
     {
-        if (body.StartsWith('{')) return Encoding.UTF8.GetBytes(body);
-        if (!body.StartsWith("ey", StringComparison.Ordinal)) return null; // the base64 prefix of {"
+        if (body.StartsWith('{'))
+            return Encoding.UTF8.GetBytes(body);
+        if (!body.StartsWith("ey", StringComparison.Ordinal))
+            return null; // the base64 prefix of {"
         byte[] json = new byte[body.Length];
         return Convert.TryFromBase64String(body, json, out int length) ? json[..length] : null;
     }
 
     private static CeleryTask? Read(JsonElement message)
     {
-        if (!TryGet(message, "headers", JsonValueKind.Object, out JsonElement headers) || !TryGet(message, "properties", JsonValueKind.Object, out JsonElement properties)) return null;
-        if (!TryGet(headers, "task", JsonValueKind.String, out JsonElement task) || !headers.TryGetProperty("id", out _)) return null;
+        if (
+            !TryGet(message, "headers", JsonValueKind.Object, out JsonElement headers)
+            || !TryGet(message, "properties", JsonValueKind.Object, out JsonElement properties)
+        )
+            return null;
+        if (!TryGet(headers, "task", JsonValueKind.String, out JsonElement task) || !headers.TryGetProperty("id", out _))
+            return null;
         string name = task.GetString()!;
-        if (name.Length == 0) return null;
-        int? priority = TryGet(properties, "priority", JsonValueKind.Number, out JsonElement number) && number.TryGetInt32(out int given) ? Math.Clamp(given, 0, JobLimits.MaxPriority) : null;
-        return new CeleryTask(MessageText.Sanitize(name[..Math.Min(name.Length, MaxNameCharacters)]), TimeOf(headers, "eta"), TimeOf(headers, "expires"), priority);
+        if (name.Length == 0)
+            return null;
+        int? priority =
+            TryGet(properties, "priority", JsonValueKind.Number, out JsonElement number) && number.TryGetInt32(out int given)
+                ? Math.Clamp(given, 0, JobLimits.MaxPriority)
+                : null;
+        return new CeleryTask(
+            MessageText.Sanitize(name[..Math.Min(name.Length, MaxNameCharacters)]),
+            TimeOf(headers, "eta"),
+            TimeOf(headers, "expires"),
+            priority
+        );
     }
 
     /// <summary>Reads a timestamp header. A time without a zone is treated as UTC, which is Celery's default.</summary>
     private static long? TimeOf(JsonElement headers, string name)
     {
-        if (!TryGet(headers, name, JsonValueKind.String, out JsonElement text)) return null;
-        return DateTimeOffset.TryParse(text.GetString(), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+        if (!TryGet(headers, name, JsonValueKind.String, out JsonElement text))
+            return null;
+        return DateTimeOffset.TryParse(
+            text.GetString(),
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out DateTimeOffset time
+        )
             ? Math.Max(0, time.ToUnixTimeMilliseconds())
             : null;
     }
 
-    private static bool TryGet(JsonElement parent, string name, JsonValueKind kind, out JsonElement value) => parent.TryGetProperty(name, out value) && value.ValueKind == kind;
+    private static bool TryGet(JsonElement parent, string name, JsonValueKind kind, out JsonElement value) =>
+        parent.TryGetProperty(name, out value) && value.ValueKind == kind;
 }

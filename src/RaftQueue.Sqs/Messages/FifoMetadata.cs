@@ -27,7 +27,12 @@ internal sealed record FifoMetadata(string Group, string DeduplicationId, byte[]
         if (string.IsNullOrEmpty(id))
         {
             if (!queue.IsTrue(QueueAttributes.ContentBasedDeduplication))
-                throw new SqsException(SqsError.Invalid("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly"));
+                throw new SqsException(
+                    SqsError.Invalid(
+                        "The queue should either have ContentBasedDeduplication enabled or "
+                            + "MessageDeduplicationId provided explicitly"
+                    )
+                );
             id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(body)));
         }
 
@@ -39,7 +44,13 @@ internal sealed record FifoMetadata(string Group, string DeduplicationId, byte[]
     }
 
     /// <summary>Returns the text if it has valid characters and fits the limit of the job field. Throws otherwise.</summary>
-    public static string Checked(string field, string text, int maxBytes) => MessageText.IsValid(text) && Encoding.UTF8.GetByteCount(text) <= maxBytes
-        ? text
-        : throw new SqsException(SqsError.Invalid($"Value for parameter {field} is invalid. Reason: It can have at most {maxBytes} bytes, and no control characters."));
+    public static string Checked(string field, string text, int maxBytes) =>
+        MessageText.IsValid(text) && Encoding.UTF8.GetByteCount(text) <= maxBytes
+            ? text
+            : throw new SqsException(
+                SqsError.Invalid(
+                    $"Value for parameter {field} is invalid. Reason: It can have at most {maxBytes} bytes, "
+                        + $"and no control characters."
+                )
+            );
 }

@@ -22,14 +22,26 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
 
     public static MessageAttribute Read(string name, RequestFields fields)
     {
-        if (name.Length is 0 or > 256 || !MessageText.IsValid(name)) throw Invalid($"The message attribute name '{MessageText.Sanitize(name[..Math.Min(name.Length, 256)])}' is invalid.");
-        if (fields.Text("DataType") is not { Length: > 0 and <= 256 } type) throw Invalid($"The message attribute '{name}' must contain a non-empty message attribute type.");
+        if (name.Length is 0 or > 256 || !MessageText.IsValid(name))
+            throw Invalid($"The message attribute name '{MessageText.Sanitize(name[..Math.Min(name.Length, 256)])}' is invalid.");
+        if (fields.Text("DataType") is not { Length: > 0 and <= 256 } type)
+            throw Invalid($"The message attribute '{name}' must contain a non-empty message attribute type.");
         string kind = type.Split('.')[0];
         if (kind is not ("String" or "Number" or "Binary") || !MessageText.IsValid(type))
-            throw Invalid($"The message attribute '{name}' has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String.");
+            throw Invalid(
+                $"The message attribute '{name}' has an invalid message attribute type, "
+                    + $"the set of supported type prefixes is Binary, Number, and String."
+            );
         string? value = fields.Text(kind == "Binary" ? "BinaryValue" : "StringValue");
-        if (value is null or "") throw Invalid($"The message attribute '{name}' must contain a non-empty message attribute value for message attribute type '{type}'.");
-        if (kind != "Binary") return MessageText.IsValid(value) ? new MessageAttribute(type, value, null) : throw Invalid($"The message attribute '{name}' has invalid characters.");
+        if (value is null or "")
+            throw Invalid(
+                $"The message attribute '{name}' must contain a non-empty message attribute value for message "
+                    + $"attribute type '{type}'."
+            );
+        if (kind != "Binary")
+            return MessageText.IsValid(value)
+                ? new MessageAttribute(type, value, null)
+                : throw Invalid($"The message attribute '{name}' has invalid characters.");
         byte[] bytes = new byte[value.Length];
         return Convert.TryFromBase64String(value, bytes, out int length)
             ? new MessageAttribute(type, null, bytes[..length])
@@ -38,8 +50,10 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
 
     public void Write(ReplyWriter reply)
     {
-        if (Bytes is null) reply.Text("StringValue", Text!);
-        else reply.Text("BinaryValue", Convert.ToBase64String(Bytes));
+        if (Bytes is null)
+            reply.Text("StringValue", Text!);
+        else
+            reply.Text("BinaryValue", Convert.ToBase64String(Bytes));
         reply.Text("DataType", DataType);
     }
 
@@ -48,8 +62,10 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
     {
         json.WriteStartObject();
         json.WriteString("type", DataType);
-        if (Bytes is null) json.WriteString("value", Text);
-        else json.WriteBase64String("base64", Bytes);
+        if (Bytes is null)
+            json.WriteString("value", Text);
+        else
+            json.WriteBase64String("base64", Bytes);
         json.WriteEndObject();
     }
 
@@ -67,9 +83,15 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
     /// <summary>Returns the checksum that clients use to verify the attributes, or null if there are no attributes.</summary>
     public static string? ChecksumOf(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes)
     {
-        if (attributes.Count == 0) return null;
+        if (attributes.Count == 0)
+            return null;
         using var data = new MemoryStream();
-        foreach ((string name, MessageAttribute attribute) in attributes.OrderBy(static attribute => attribute.Key, StringComparer.Ordinal))
+        foreach (
+            (string name, MessageAttribute attribute) in attributes.OrderBy(
+                static attribute => attribute.Key,
+                StringComparer.Ordinal
+            )
+        )
         {
             Add(data, Encoding.UTF8.GetBytes(name));
             Add(data, Encoding.UTF8.GetBytes(attribute.DataType));
@@ -85,7 +107,8 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
     public static string ChecksumOf(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(MD5.HashData(data));
 #pragma warning restore CA5351
 
-    private static string TextOf(JsonElement stored, string name) => stored.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null.");
+    private static string TextOf(JsonElement stored, string name) =>
+        stored.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null.");
 
     private static void Add(MemoryStream data, ReadOnlySpan<byte> value)
     {

@@ -27,9 +27,12 @@ internal static class MessageBody
     /// </summary>
     public static string Of(PayloadKind kind, ReadOnlySpan<byte> payload)
     {
-        if (kind == PayloadKind.Bytes) return Convert.ToBase64String(payload);
-        if (payload.IsEmpty) return "null";
-        if (payload[0] != '"') return MessageText.Sanitize(Encoding.UTF8.GetString(payload));
+        if (kind == PayloadKind.Bytes)
+            return Convert.ToBase64String(payload);
+        if (payload.IsEmpty)
+            return "null";
+        if (payload[0] != '"')
+            return MessageText.Sanitize(Encoding.UTF8.GetString(payload));
         var reader = new Utf8JsonReader(payload);
         reader.Read();
         return MessageText.Sanitize(reader.GetString()!);
@@ -37,14 +40,16 @@ internal static class MessageBody
 
     private static bool IsObjectOrArray(ReadOnlySpan<byte> utf8)
     {
-        if (utf8.IsEmpty || (utf8[0], utf8[^1]) is not (((byte)'{', (byte)'}') or ((byte)'[', (byte)']'))) return false;
+        if (utf8.IsEmpty || (utf8[0], utf8[^1]) is not (((byte)'{', (byte)'}') or ((byte)'[', (byte)']')))
+            return false;
         var reader = new Utf8JsonReader(utf8, new JsonReaderOptions { MaxDepth = MaxDepth });
         try
         {
             while (reader.Read())
             {
                 // Decoding the string detects unpaired surrogates.
-                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped) reader.GetString();
+                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped)
+                    reader.GetString();
             }
 
             return true;

@@ -31,7 +31,15 @@ internal sealed class NewMessage
     {
         _queue = queue;
         _body = fields.Required("MessageBody");
-        if (!MessageText.IsValid(_body)) throw new SqsException(new SqsError(400, "InvalidMessageContents", "Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF"));
+        if (!MessageText.IsValid(_body))
+            throw new SqsException(
+                new SqsError(
+                    400,
+                    "InvalidMessageContents",
+                    "Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 "
+                        + "to #xFFFD | #x10000 to #x10FFFF"
+                )
+            );
         _attributes = ReadAttributes(fields.NamedItems("MessageAttributes", "MessageAttribute"));
         _systemAttributes = ReadAttributes(fields.NamedItems("MessageSystemAttributes", "MessageSystemAttribute"));
         _delayMs = _attributes.TryGetValue(DelayAttribute, out MessageAttribute? delay)
@@ -39,10 +47,18 @@ internal sealed class NewMessage
             : fields.Number("DelaySeconds", 0, JobLimits.MaxDurationMs / 1000) * 1000;
         byte[] utf8 = Encoding.UTF8.GetBytes(_body);
         BodyChecksum = MessageAttribute.ChecksumOf(utf8);
-        if (utf8.Length + _attributes.Sum(static attribute => (long)Encoding.UTF8.GetByteCount(attribute.Key) + attribute.Value.Length) > maxBytes)
-            throw new SqsException(SqsError.Invalid($"One or more parameters are invalid. Reason: Message must be shorter than {maxBytes} bytes."));
-        if (queue.IsFifo) _fifo = FifoMetadata.Read(fields, _body, queue);
-        else _tenant = ReadTenant(fields);
+        if (
+            utf8.Length
+                + _attributes.Sum(static attribute => (long)Encoding.UTF8.GetByteCount(attribute.Key) + attribute.Value.Length)
+            > maxBytes
+        )
+            throw new SqsException(
+                SqsError.Invalid($"One or more parameters are invalid. Reason: Message must be shorter than {maxBytes} bytes.")
+            );
+        if (queue.IsFifo)
+            _fifo = FifoMetadata.Read(fields, _body, queue);
+        else
+            _tenant = ReadTenant(fields);
     }
 
     public string BodyChecksum { get; }
@@ -63,10 +79,14 @@ internal sealed class NewMessage
     {
         byte[] payload = MessageBody.ToPayload(_body);
         var headers = new List<KeyValuePair<string, string>>();
-        if (StoredMessageAttributes.Store(_attributes, ref payload) is { } stored) headers.Add(KeyValuePair.Create(StoredMessageAttributes.Header, stored));
-        if (_systemAttributes.TryGetValue(SystemAttributes.TraceHeader, out MessageAttribute? trace) && trace.Text is { } text) headers.Add(KeyValuePair.Create(SystemAttributes.TraceHeader, text));
-        if (_tenant is not null) headers.Add(KeyValuePair.Create(FifoMetadata.GroupField, _tenant));
-        if (_fifo is not null) headers.Add(KeyValuePair.Create(FifoMetadata.DeduplicationField, _fifo.DeduplicationId));
+        if (StoredMessageAttributes.Store(_attributes, ref payload) is { } stored)
+            headers.Add(KeyValuePair.Create(StoredMessageAttributes.Header, stored));
+        if (_systemAttributes.TryGetValue(SystemAttributes.TraceHeader, out MessageAttribute? trace) && trace.Text is { } text)
+            headers.Add(KeyValuePair.Create(SystemAttributes.TraceHeader, text));
+        if (_tenant is not null)
+            headers.Add(KeyValuePair.Create(FifoMetadata.GroupField, _tenant));
+        if (_fifo is not null)
+            headers.Add(KeyValuePair.Create(FifoMetadata.DeduplicationField, _fifo.DeduplicationId));
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
         // Always write the headers, even if empty, so that the job does not inherit the queue's default headers, which hold the
@@ -80,7 +100,8 @@ internal sealed class NewMessage
         }
 
         var task = CeleryTask.Find(_body);
-        if (task is not null) JobContent.Add(content, start, ContentField.Type).WriteString(task.Name);
+        if (task is not null)
+            JobContent.Add(content, start, ContentField.Type).WriteString(task.Name);
         long? dueMs = _delayMs > 0 ? null : task?.DueMs;
         JobDefaults defaults = _queue.Settings.Defaults;
         new JobSpec
@@ -91,7 +112,9 @@ internal sealed class NewMessage
             Priority = task?.Priority,
             DelayMs = dueMs is null ? _delayMs : null,
             RunAtMs = dueMs,
-            ExpireAfterMs = task?.ExpiresMs is { } end ? Math.Clamp(end - Math.Max(nowMs + (_delayMs ?? 0), dueMs ?? 0), 1, JobLimits.MaxDurationMs) : null,
+            ExpireAfterMs = task?.ExpiresMs is { } end
+                ? Math.Clamp(end - Math.Max(nowMs + (_delayMs ?? 0), dueMs ?? 0), 1, JobLimits.MaxDurationMs)
+                : null,
             Group = Encoding.UTF8.GetBytes(_fifo?.Group ?? ""),
             UniqueKey = _fifo?.UniqueKey,
             UniqueUntil = UniqueUntil.Window,
@@ -106,14 +129,24 @@ internal sealed class NewMessage
     private static string? ReadTenant(RequestFields fields)
     {
         if (!string.IsNullOrEmpty(fields.Text(FifoMetadata.DeduplicationField)))
-            throw new SqsException(SqsError.Invalid("The request includes the parameter MessageDeduplicationId, which is valid only for queues whose name ends with .fifo"));
-        return fields.Text(FifoMetadata.GroupField) is { Length: > 0 } group ? FifoMetadata.Checked(FifoMetadata.GroupField, group, JobLimits.MaxGroupBytes) : null;
+            throw new SqsException(
+                SqsError.Invalid(
+                    "The request includes the parameter MessageDeduplicationId, "
+                        + "which is valid only for queues whose name ends with .fifo"
+                )
+            );
+        return fields.Text(FifoMetadata.GroupField) is { Length: > 0 } group
+            ? FifoMetadata.Checked(FifoMetadata.GroupField, group, JobLimits.MaxGroupBytes)
+            : null;
     }
 
-    private static SortedDictionary<string, MessageAttribute> ReadAttributes(IReadOnlyList<KeyValuePair<string, RequestFields>> given)
+    private static SortedDictionary<string, MessageAttribute> ReadAttributes(
+        IReadOnlyList<KeyValuePair<string, RequestFields>> given
+    )
     {
         var attributes = new SortedDictionary<string, MessageAttribute>(StringComparer.Ordinal);
-        foreach ((string name, RequestFields fields) in given) attributes[name] = MessageAttribute.Read(name, fields);
+        foreach ((string name, RequestFields fields) in given)
+            attributes[name] = MessageAttribute.Read(name, fields);
         return attributes;
     }
 }

@@ -39,12 +39,26 @@ internal sealed class ReceivedMessage
         reply.Text("ReceiptHandle", _token);
         reply.Text("MD5OfBody", MessageAttribute.ChecksumOf(Encoding.UTF8.GetBytes(_body)));
         reply.Text("Body", _body);
-        reply.Pairs("Attributes", "Attribute", [.. _systemAttributes.Where(one => systemAttributes.Contains("All", StringComparer.Ordinal) || systemAttributes.Contains(one.Key, StringComparer.Ordinal))]);
-        KeyValuePair<string, MessageAttribute>[] wanted = [.. _attributes.Where(one => attributes.Any(name => Matches(name, one.Key)))];
+        reply.Pairs(
+            "Attributes",
+            "Attribute",
+            [
+                .. _systemAttributes.Where(one =>
+                    systemAttributes.Contains("All", StringComparer.Ordinal)
+                    || systemAttributes.Contains(one.Key, StringComparer.Ordinal)
+                ),
+            ]
+        );
+        KeyValuePair<string, MessageAttribute>[] wanted =
+        [
+            .. _attributes.Where(one => attributes.Any(name => Matches(name, one.Key))),
+        ];
         reply.TextIfAny("MD5OfMessageAttributes", MessageAttribute.ChecksumOf(wanted));
         reply.NamedItems("MessageAttributes", "MessageAttribute", wanted, static (writer, attribute) => attribute.Write(writer));
     }
 
     private static bool Matches(string pattern, string name) =>
-        pattern == "All" || pattern == name || (pattern.EndsWith(".*", StringComparison.Ordinal) && name.StartsWith(pattern[..^2], StringComparison.Ordinal));
+        pattern == "All"
+        || pattern == name
+        || (pattern.EndsWith(".*", StringComparison.Ordinal) && name.StartsWith(pattern[..^2], StringComparison.Ordinal));
 }

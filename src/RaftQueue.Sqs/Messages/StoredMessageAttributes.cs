@@ -33,9 +33,11 @@ public static class StoredMessageAttributes
     /// </summary>
     internal static string? Store(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes, ref byte[] payload)
     {
-        if (attributes.Count == 0) return null;
+        if (attributes.Count == 0)
+            return null;
         byte[] json = ToJson(attributes);
-        if (json.Length <= MaxHeaderBytes) return Encoding.UTF8.GetString(json);
+        if (json.Length <= MaxHeaderBytes)
+            return Encoding.UTF8.GetString(json);
         payload = [.. "{\"body\":"u8, .. payload, .. ",\"attributes\":"u8, .. json, (byte)'}'];
         return InPayload;
     }
@@ -47,9 +49,11 @@ public static class StoredMessageAttributes
     public static byte[]? Extract(scoped ref JobView job)
     {
         // Fast path: this runs for every job that is returned, and few jobs have attributes.
-        if (JobContent.Find(job.Content, ContentField.Headers).IndexOf(HeaderUtf8) < 0) return null;
+        if (JobContent.Find(job.Content, ContentField.Headers).IndexOf(HeaderUtf8) < 0)
+            return null;
         IReadOnlyDictionary<string, string> headers = SystemAttributes.HeadersOf(job.Content);
-        if (!job.HasPayload && headers.GetValueOrDefault(Header) == InPayload) return [];
+        if (!job.HasPayload && headers.GetValueOrDefault(Header) == InPayload)
+            return [];
         SortedDictionary<string, MessageAttribute> attributes = Read(ref job, headers);
         return attributes.Count == 0 ? null : ToJson(attributes);
     }
@@ -58,20 +62,29 @@ public static class StoredMessageAttributes
     /// Returns the attributes of a message and leaves only the body in the payload. A job that was not sent through SQS has no
     /// attributes.
     /// </summary>
-    internal static SortedDictionary<string, MessageAttribute> Read(scoped ref JobView job, IReadOnlyDictionary<string, string> headers)
+    internal static SortedDictionary<string, MessageAttribute> Read(
+        scoped ref JobView job,
+        IReadOnlyDictionary<string, string> headers
+    )
     {
         var attributes = new SortedDictionary<string, MessageAttribute>(StringComparer.Ordinal);
-        if (!headers.TryGetValue(Header, out string? header)) return attributes;
+        if (!headers.TryGetValue(Header, out string? header))
+            return attributes;
         try
         {
             bool isInPayload = header == InPayload;
-            using JsonDocument stored = JsonDocument.Parse(isInPayload ? job.Payload.ToArray() : Encoding.UTF8.GetBytes(header), new JsonDocumentOptions { MaxDepth = 128 });
+            using JsonDocument stored = JsonDocument.Parse(
+                isInPayload ? job.Payload.ToArray() : Encoding.UTF8.GetBytes(header),
+                new JsonDocumentOptions { MaxDepth = 128 }
+            );
             JsonElement root = stored.RootElement;
             foreach (JsonProperty attribute in (isInPayload ? root.GetProperty("attributes") : root).EnumerateObject())
                 attributes[attribute.Name] = MessageAttribute.Read(attribute.Value);
-            if (isInPayload) job.Payload = Encoding.UTF8.GetBytes(root.GetProperty("body").GetRawText());
+            if (isInPayload)
+                job.Payload = Encoding.UTF8.GetBytes(root.GetProperty("body").GetRawText());
         }
-        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception exception)
+            when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             // Another producer used this header name, or the payload was modified. The message must still be deliverable.
             attributes.Clear();

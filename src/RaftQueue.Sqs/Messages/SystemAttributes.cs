@@ -18,7 +18,10 @@ internal static class SystemAttributes
     /// <summary>Formats the sequence number of a FIFO message. It increases with every message sent, through any node.</summary>
     public static string SequenceNumberOf(ulong sequence) => sequence.ToString("D20", CultureInfo.InvariantCulture);
 
-    public static IReadOnlyList<KeyValuePair<string, string>> Of(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
+    public static IReadOnlyList<KeyValuePair<string, string>> Of(
+        scoped in JobView job,
+        IReadOnlyDictionary<string, string> headers
+    )
     {
         var attributes = new List<KeyValuePair<string, string>>
         {
@@ -27,12 +30,18 @@ internal static class SystemAttributes
             Pair("ApproximateReceiveCount", Number(job.Attempt)),
             Pair("ApproximateFirstReceiveTimestamp", Number(FirstStartOf(job))),
         };
-        if (QueueState.IsFifoName(job.Queue)) attributes.Add(Pair(SequenceNumber, SequenceNumberOf(job.Sequence)));
-        if (!job.Group.IsEmpty) attributes.Add(Pair(FifoMetadata.GroupField, Encoding.UTF8.GetString(job.Group)));
-        else if (headers.TryGetValue(FifoMetadata.GroupField, out string? tenant)) attributes.Add(Pair(FifoMetadata.GroupField, tenant));
-        if (headers.TryGetValue(FifoMetadata.DeduplicationField, out string? id)) attributes.Add(Pair(FifoMetadata.DeduplicationField, id));
-        if (headers.TryGetValue(TraceHeader, out string? trace)) attributes.Add(Pair(TraceHeader, trace));
-        if (!job.Origin.IsNone) attributes.Add(Pair("DeadLetterQueueSourceArn", QueueAddress.ArnOf(Encoding.ASCII.GetString(job.Origin.Queue))));
+        if (QueueState.IsFifoName(job.Queue))
+            attributes.Add(Pair(SequenceNumber, SequenceNumberOf(job.Sequence)));
+        if (!job.Group.IsEmpty)
+            attributes.Add(Pair(FifoMetadata.GroupField, Encoding.UTF8.GetString(job.Group)));
+        else if (headers.TryGetValue(FifoMetadata.GroupField, out string? tenant))
+            attributes.Add(Pair(FifoMetadata.GroupField, tenant));
+        if (headers.TryGetValue(FifoMetadata.DeduplicationField, out string? id))
+            attributes.Add(Pair(FifoMetadata.DeduplicationField, id));
+        if (headers.TryGetValue(TraceHeader, out string? trace))
+            attributes.Add(Pair(TraceHeader, trace));
+        if (!job.Origin.IsNone)
+            attributes.Add(Pair("DeadLetterQueueSourceArn", QueueAddress.ArnOf(Encoding.ASCII.GetString(job.Origin.Queue))));
         return attributes;
     }
 
@@ -42,8 +51,10 @@ internal static class SystemAttributes
         var headers = new Dictionary<string, string>(StringComparer.Ordinal);
         ReadOnlySpan<byte> map = JobContent.Find(content, ContentField.Headers);
         var reader = new MessagePackReader(map);
-        if (map.IsEmpty || !reader.TryReadMapHeader(out int count)) return headers;
-        for (int i = 0; i < count && reader.TryReadText(out string? name) && reader.TryReadText(out string? value); i++) headers[name!] = value!;
+        if (map.IsEmpty || !reader.TryReadMapHeader(out int count))
+            return headers;
+        for (int i = 0; i < count && reader.TryReadText(out string? name) && reader.TryReadText(out string? value); i++)
+            headers[name!] = value!;
         return headers;
     }
 
@@ -51,7 +62,9 @@ internal static class SystemAttributes
     private static long FirstStartOf(scoped in JobView job)
     {
         MessagePackReader attempts = job.Attempts;
-        return job.AttemptCount > 0 && AttemptView.TryRead(ref attempts, out AttemptView first) ? first.StartedAtMs : job.StartedAtMs ?? job.CreatedAtMs;
+        return job.AttemptCount > 0 && AttemptView.TryRead(ref attempts, out AttemptView first)
+            ? first.StartedAtMs
+            : job.StartedAtMs ?? job.CreatedAtMs;
     }
 
     private static KeyValuePair<string, string> Pair(string name, string value) => KeyValuePair.Create(name, value);

@@ -16,9 +16,7 @@ internal sealed class FormFields : RequestFields
     private string? _text;
     private Dictionary<string, FormFields>? _parts;
 
-    private FormFields()
-    {
-    }
+    private FormFields() { }
 
     public static FormFields Parse(ReadOnlySpan<byte> form)
     {
@@ -27,8 +25,10 @@ internal sealed class FormFields : RequestFields
         foreach (Range range in form.Split((byte)'&'))
         {
             ReadOnlySpan<byte> field = form[range];
-            if (field.IsEmpty) continue;
-            if (++count > MaxFields) throw Malformed($"The request has more than {MaxFields} fields.");
+            if (field.IsEmpty)
+                continue;
+            if (++count > MaxFields)
+                throw Malformed($"The request has more than {MaxFields} fields.");
             int end = field.IndexOf((byte)'=');
             root.Add(Decode(end < 0 ? field : field[..end]), end < 0 ? "" : Decode(field[(end + 1)..]));
         }
@@ -41,7 +41,8 @@ internal sealed class FormFields : RequestFields
     {
         foreach (Range range in form.Split((byte)'&'))
         {
-            if (form[range].StartsWith("Action="u8)) return Encoding.ASCII.GetString(form[range]["Action=".Length..]);
+            if (form[range].StartsWith("Action="u8))
+                return Encoding.ASCII.GetString(form[range]["Action=".Length..]);
         }
 
         return null;
@@ -49,7 +50,8 @@ internal sealed class FormFields : RequestFields
 
     public override string? Text(string name) => _parts?.GetValueOrDefault(name)?._text;
 
-    public override IReadOnlyList<string> Texts(string inJson, string inForm) => [.. Numbered(inForm).Select(static item => item._text ?? "")];
+    public override IReadOnlyList<string> Texts(string inJson, string inForm) =>
+        [.. Numbered(inForm).Select(static item => item._text ?? "")];
 
     public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) => Numbered(inForm);
 
@@ -57,8 +59,15 @@ internal sealed class FormFields : RequestFields
         [.. Numbered(inForm).Select(item => KeyValuePair.Create(NameOf(item, inForm), item.Text("Value") ?? ""))];
 
     public override IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm) =>
-        [.. Numbered(inForm).Select(item => KeyValuePair.Create<string, RequestFields>(
-            NameOf(item, inForm), item._parts?.GetValueOrDefault("Value") ?? throw new SqsException(SqsError.Missing($"{inForm}.Value"))))];
+        [
+            .. Numbered(inForm)
+                .Select(item =>
+                    KeyValuePair.Create<string, RequestFields>(
+                        NameOf(item, inForm),
+                        item._parts?.GetValueOrDefault("Value") ?? throw new SqsException(SqsError.Missing($"{inForm}.Value"))
+                    )
+                ),
+        ];
 
     private static string NameOf(FormFields item, string list) =>
         item.Text("Name") ?? item.Text("Key") ?? throw new SqsException(SqsError.Missing($"{list}.Name"));
@@ -66,22 +75,27 @@ internal sealed class FormFields : RequestFields
     /// <summary>Returns the items of a list, ordered by their index.</summary>
     private IReadOnlyList<FormFields> Numbered(string list)
     {
-        if (_parts?.GetValueOrDefault(list)?._parts is not { } items) return [];
+        if (_parts?.GetValueOrDefault(list)?._parts is not { } items)
+            return [];
         return [.. items.OrderBy(item => IndexOf(item.Key)).Select(static item => item.Value)];
 
         int IndexOf(string key) =>
-            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : throw Malformed($"{list}.{key} does not have a numeric index.");
+            int.TryParse(key, NumberStyles.None, CultureInfo.InvariantCulture, out int index)
+                ? index
+                : throw Malformed($"{list}.{key} does not have a numeric index.");
     }
 
     private void Add(string path, string text)
     {
         string[] names = path.Split('.');
-        if (names.Length > MaxParts) throw Malformed($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
+        if (names.Length > MaxParts)
+            throw Malformed($"Unknown parameter {path[..Math.Min(path.Length, 100)]}.");
         FormFields at = this;
         foreach (string name in names)
         {
             at._parts ??= new Dictionary<string, FormFields>(StringComparer.Ordinal);
-            if (!at._parts.TryGetValue(name, out FormFields? part)) at._parts.Add(name, part = new FormFields());
+            if (!at._parts.TryGetValue(name, out FormFields? part))
+                at._parts.Add(name, part = new FormFields());
             at = part;
         }
 
@@ -93,7 +107,9 @@ internal sealed class FormFields : RequestFields
         byte[] bytes = encoded.ToArray();
         try
         {
-            return Utf8.GetString(encoded.IndexOfAny((byte)'%', (byte)'+') < 0 ? bytes : WebUtility.UrlDecodeToBytes(bytes, 0, bytes.Length));
+            return Utf8.GetString(
+                encoded.IndexOfAny((byte)'%', (byte)'+') < 0 ? bytes : WebUtility.UrlDecodeToBytes(bytes, 0, bytes.Length)
+            );
         }
         catch (DecoderFallbackException)
         {

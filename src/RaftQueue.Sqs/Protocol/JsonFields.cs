@@ -9,7 +9,8 @@ internal sealed class JsonFields : RequestFields
 
     private JsonFields(JsonElement value)
     {
-        if (value.ValueKind != JsonValueKind.Object) throw Malformed("Expected a JSON object.");
+        if (value.ValueKind != JsonValueKind.Object)
+            throw Malformed("Expected a JSON object.");
         _object = value;
     }
 
@@ -29,15 +30,20 @@ internal sealed class JsonFields : RequestFields
 
     public override string? Text(string name) => Find(name) is { } value ? TextOf(name, value) : null;
 
-    public override IReadOnlyList<string> Texts(string inJson, string inForm) => [.. Array(inJson).Select(value => TextOf(inJson, value))];
+    public override IReadOnlyList<string> Texts(string inJson, string inForm) =>
+        [.. Array(inJson).Select(value => TextOf(inJson, value))];
 
-    public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) => [.. Array(inJson).Select(static value => new JsonFields(value))];
+    public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) =>
+        [.. Array(inJson).Select(static value => new JsonFields(value))];
 
     public override IReadOnlyList<KeyValuePair<string, string>> Pairs(string inJson, string inForm) =>
         [.. Members(inJson).Select(static member => KeyValuePair.Create(member.Key, TextOf(member.Key, member.Value)))];
 
     public override IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm) =>
-        [.. Members(inJson).Select(static member => KeyValuePair.Create<string, RequestFields>(member.Key, new JsonFields(member.Value)))];
+        [
+            .. Members(inJson)
+                .Select(static member => KeyValuePair.Create<string, RequestFields>(member.Key, new JsonFields(member.Value))),
+        ];
 
     private JsonElement? Find(string name)
     {
@@ -48,24 +54,28 @@ internal sealed class JsonFields : RequestFields
 
     private IEnumerable<JsonElement> Array(string name)
     {
-        if (Find(name) is not { } value) return [];
+        if (Find(name) is not { } value)
+            return [];
         return value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : throw Malformed($"{name} must be an array.");
     }
 
     private IEnumerable<KeyValuePair<string, JsonElement>> Members(string name)
     {
-        if (Find(name) is not { } value) return [];
-        if (value.ValueKind != JsonValueKind.Object) throw Malformed($"{name} must be an object.");
+        if (Find(name) is not { } value)
+            return [];
+        if (value.ValueKind != JsonValueKind.Object)
+            throw Malformed($"{name} must be an object.");
         return value.EnumerateObject().Select(member => KeyValuePair.Create(Decoded(name, () => member.Name), member.Value));
     }
 
     /// <summary>Numbers and booleans are accepted as text, because clients differ in which type they send.</summary>
-    private static string TextOf(string name, JsonElement value) => value.ValueKind switch
-    {
-        JsonValueKind.String => Decoded(name, () => value.GetString()!),
-        JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => value.GetRawText(),
-        _ => throw Malformed($"{name} must be a string."),
-    };
+    private static string TextOf(string name, JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.String => Decoded(name, () => value.GetString()!),
+            JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => value.GetRawText(),
+            _ => throw Malformed($"{name} must be a string."),
+        };
 
     private static T Decoded<T>(string name, Func<T> read)
     {

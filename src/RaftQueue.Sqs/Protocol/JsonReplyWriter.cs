@@ -9,24 +9,34 @@ internal sealed class JsonReplyWriter : ReplyWriter
 {
     private const string ContentType = "application/x-amz-json-1.0";
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     private readonly Utf8JsonWriter _json;
 
     private JsonReplyWriter(Utf8JsonWriter json) => _json = json;
 
-    public static SqsReply Write(string requestId, Action<ReplyWriter> write) => new(200, ContentType, Object(write), [RequestId(requestId)]);
+    public static SqsReply Write(string requestId, Action<ReplyWriter> write) =>
+        new(200, ContentType, Object(write), [RequestId(requestId)]);
 
-    public static SqsReply Write(string requestId, SqsError error) => new(
-        error.Status,
-        ContentType,
-        Object(reply =>
-        {
-            reply.Text("__type", $"com.amazonaws.sqs#{error.Name}");
-            reply.Text("message", error.Message);
-        }),
-        // Clients that originated with the query protocol select the exception type by that protocol's error codes.
-        [RequestId(requestId), KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenderFault ? "Sender" : "Receiver")}")]);
+    public static SqsReply Write(string requestId, SqsError error) =>
+        new(
+            error.Status,
+            ContentType,
+            Object(reply =>
+            {
+                reply.Text("__type", $"com.amazonaws.sqs#{error.Name}");
+                reply.Text("message", error.Message);
+            }),
+            // Clients that originated with the query protocol select the exception type by that protocol's error codes.
+            [
+                RequestId(requestId),
+                KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenderFault ? "Sender" : "Receiver")}"),
+            ]
+        );
 
     public override void Text(string name, string value) => _json.WriteString(name, value);
 
@@ -35,21 +45,25 @@ internal sealed class JsonReplyWriter : ReplyWriter
     public override void Texts(string inJson, string inXml, IEnumerable<string> values)
     {
         _json.WriteStartArray(inJson);
-        foreach (string value in values) _json.WriteStringValue(value);
+        foreach (string value in values)
+            _json.WriteStringValue(value);
         _json.WriteEndArray();
     }
 
     public override void Pairs(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, string>> pairs)
     {
-        if (pairs.Count == 0) return;
+        if (pairs.Count == 0)
+            return;
         _json.WriteStartObject(inJson);
-        foreach ((string name, string value) in pairs) _json.WriteString(name, value);
+        foreach ((string name, string value) in pairs)
+            _json.WriteString(name, value);
         _json.WriteEndObject();
     }
 
     public override void Items<T>(string inJson, string inXml, IReadOnlyCollection<T> items, Action<ReplyWriter, T> write)
     {
-        if (items.Count == 0) return;
+        if (items.Count == 0)
+            return;
         _json.WriteStartArray(inJson);
         foreach (T item in items)
         {
@@ -61,9 +75,15 @@ internal sealed class JsonReplyWriter : ReplyWriter
         _json.WriteEndArray();
     }
 
-    public override void NamedItems<T>(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, T>> items, Action<ReplyWriter, T> write)
+    public override void NamedItems<T>(
+        string inJson,
+        string inXml,
+        IReadOnlyCollection<KeyValuePair<string, T>> items,
+        Action<ReplyWriter, T> write
+    )
     {
-        if (items.Count == 0) return;
+        if (items.Count == 0)
+            return;
         _json.WriteStartObject(inJson);
         foreach ((string name, T item) in items)
         {

@@ -11,9 +11,11 @@ internal static class MessageText
     public static string Sanitize(string text)
     {
         int at = FirstInvalid(text, 0);
-        if (at < 0) return text;
+        if (at < 0)
+            return text;
         char[] cleaned = text.ToCharArray();
-        for (; at >= 0; at = FirstInvalid(text, at + 1)) cleaned[at] = Replacement;
+        for (; at >= 0; at = FirstInvalid(text, at + 1))
+            cleaned[at] = Replacement;
         return new string(cleaned);
     }
 
@@ -22,8 +24,10 @@ internal static class MessageText
         for (int i = from; i < text.Length; i++)
         {
             char c = text[i];
-            if (c is >= ' ' and < '\uD800' or '\n' or '\t' or '\r' or (>= '\uE000' and <= '\uFFFD')) continue;
-            if (!char.IsHighSurrogate(c) || i + 1 == text.Length || !char.IsLowSurrogate(text[i + 1])) return i;
+            if (c is >= ' ' and < '\uD800' or '\n' or '\t' or '\r' or (>= '\uE000' and <= '\uFFFD'))
+                continue;
+            if (!char.IsHighSurrogate(c) || i + 1 == text.Length || !char.IsLowSurrogate(text[i + 1]))
+                return i;
             i++;
         }
 

@@ -18,10 +18,16 @@ internal abstract class ReplyWriter
     public abstract void Items<T>(string inJson, string inXml, IReadOnlyCollection<T> items, Action<ReplyWriter, T> write);
 
     /// <summary>Writes a map of structures.</summary>
-    public abstract void NamedItems<T>(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, T>> items, Action<ReplyWriter, T> write);
+    public abstract void NamedItems<T>(
+        string inJson,
+        string inXml,
+        IReadOnlyCollection<KeyValuePair<string, T>> items,
+        Action<ReplyWriter, T> write
+    );
 
     public void TextIfAny(string name, string? value)
     {
-        if (value is not null) Text(name, value);
+        if (value is not null)
+            Text(name, value);
     }
 }

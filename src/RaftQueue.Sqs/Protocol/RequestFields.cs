@@ -22,15 +22,22 @@ internal abstract class RequestFields
     /// <summary>Returns a map of structures.</summary>
     public abstract IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm);
 
-    public string Required(string name) => Text(name) is { Length: > 0 } text ? text : throw new SqsException(SqsError.Missing(name));
+    public string Required(string name) =>
+        Text(name) is { Length: > 0 } text ? text : throw new SqsException(SqsError.Missing(name));
 
     public long? Number(string name, long min, long max) => Number(name, Text(name), min, max);
 
     public static long? Number(string name, string? text, long min, long max)
     {
-        if (text is null) return null;
+        if (text is null)
+            return null;
         bool isNumber = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number);
-        if (isNumber && number >= min && number <= max) return number;
-        throw new SqsException(SqsError.Invalid($"Value {text} for parameter {name} is invalid. Reason: Must be between {min} and {max}, if provided."));
+        if (isNumber && number >= min && number <= max)
+            return number;
+        throw new SqsException(
+            SqsError.Invalid(
+                $"Value {text} for parameter {name} is invalid. Reason: Must be between {min} and {max}, if provided."
+            )
+        );
     }
 }

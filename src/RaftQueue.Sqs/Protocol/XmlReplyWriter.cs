@@ -20,25 +20,26 @@ internal sealed class XmlReplyWriter : ReplyWriter
 
     private XmlReplyWriter(XmlWriter xml) => _xml = xml;
 
-    public static SqsReply Write(string action, string requestId, Action<ReplyWriter> write) => Document(200, requestId, $"{action}Response", xml =>
-    {
-        xml.WriteStartElement($"{action}Result");
-        write(new XmlReplyWriter(xml));
-        xml.WriteEndElement();
-        xml.WriteStartElement("ResponseMetadata");
-        xml.WriteElementString("RequestId", requestId);
-        xml.WriteEndElement();
-    });
+    public static SqsReply Write(string action, string requestId, Action<ReplyWriter> write) =>
+        Document(200, requestId, $"{action}Response", xml =>
+        {
+            xml.WriteStartElement($"{action}Result");
+            write(new XmlReplyWriter(xml));
+            xml.WriteEndElement();
+            xml.WriteStartElement("ResponseMetadata");
+            xml.WriteElementString("RequestId", requestId);
+            xml.WriteEndElement();
+        });
 
     public static SqsReply Write(string requestId, SqsError error) => Document(error.Status, requestId, "ErrorResponse", xml =>
-    {
-        xml.WriteStartElement("Error");
-        xml.WriteElementString("Type", error.IsSenderFault ? "Sender" : "Receiver");
-        xml.WriteElementString("Code", error.Code);
-        xml.WriteElementString("Message", MessageText.Sanitize(error.Message));
-        xml.WriteEndElement();
-        xml.WriteElementString("RequestId", requestId);
-    });
+        {
+            xml.WriteStartElement("Error");
+            xml.WriteElementString("Type", error.IsSenderFault ? "Sender" : "Receiver");
+            xml.WriteElementString("Code", error.Code);
+            xml.WriteElementString("Message", MessageText.Sanitize(error.Message));
+            xml.WriteEndElement();
+            xml.WriteElementString("RequestId", requestId);
+        });
 
     /// <summary>Replaces invalid characters, because jobs from the HTTP API may contain text that XML cannot represent.</summary>
     public override void Text(string name, string value) => _xml.WriteElementString(name, MessageText.Sanitize(value));
@@ -47,7 +48,8 @@ internal sealed class XmlReplyWriter : ReplyWriter
 
     public override void Texts(string inJson, string inXml, IEnumerable<string> values)
     {
-        foreach (string value in values) Text(inXml, value);
+        foreach (string value in values)
+            Text(inXml, value);
     }
 
     public override void Pairs(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, string>> pairs)
@@ -71,7 +73,12 @@ internal sealed class XmlReplyWriter : ReplyWriter
         }
     }
 
-    public override void NamedItems<T>(string inJson, string inXml, IReadOnlyCollection<KeyValuePair<string, T>> items, Action<ReplyWriter, T> write)
+    public override void NamedItems<T>(
+        string inJson,
+        string inXml,
+        IReadOnlyCollection<KeyValuePair<string, T>> items,
+        Action<ReplyWriter, T> write
+    )
     {
         foreach ((string name, T item) in items)
         {
@@ -94,6 +101,11 @@ internal sealed class XmlReplyWriter : ReplyWriter
             xml.WriteEndElement();
         }
 
-        return new SqsReply(status, ContentType, stream.GetBuffer().AsMemory(0, (int)stream.Length), [KeyValuePair.Create("x-amzn-RequestId", requestId)]);
+        return new SqsReply(
+            status,
+            ContentType,
+            stream.GetBuffer().AsMemory(0, (int)stream.Length),
+            [KeyValuePair.Create("x-amzn-RequestId", requestId)]
+        );
     }
 }

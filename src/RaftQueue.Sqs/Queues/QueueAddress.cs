@@ -26,6 +26,8 @@ internal static class QueueAddress
     public static byte[] Checked(string name)
     {
         byte[] utf8 = Encoding.UTF8.GetBytes(name);
-        return QueueName.IsValid(utf8) ? utf8 : throw new SqsException(SqsError.Invalid("A queue name must have 1 to 128 characters from A-Z a-z 0-9 . _ : -"));
+        return QueueName.IsValid(utf8)
+            ? utf8
+            : throw new SqsException(SqsError.Invalid("A queue name must have 1 to 128 characters from A-Z a-z 0-9 . _ : -"));
     }
 }

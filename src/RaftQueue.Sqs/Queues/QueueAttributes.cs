@@ -20,7 +20,13 @@ internal static class QueueAttributes
 
     private static readonly string[] Stored =
     [
-        ReceiveWait, MessageSize, "Policy", "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled", "RedriveAllowPolicy",
+        ReceiveWait,
+        MessageSize,
+        "Policy",
+        "KmsMasterKeyId",
+        "KmsDataKeyReusePeriodSeconds",
+        "SqsManagedSseEnabled",
+        "RedriveAllowPolicy",
     ];
 
     /// <summary>The stored attributes that only FIFO queues have.</summary>
@@ -28,36 +34,68 @@ internal static class QueueAttributes
 
     private static readonly string[] Reported =
     [
-        "ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed", "QueueArn", "VisibilityTimeout", "DelaySeconds",
-        "MessageRetentionPeriod", "RedrivePolicy", Created, Modified, .. Stored, Fifo, .. StoredForFifo,
+        "ApproximateNumberOfMessages",
+        "ApproximateNumberOfMessagesNotVisible",
+        "ApproximateNumberOfMessagesDelayed",
+        "QueueArn",
+        "VisibilityTimeout",
+        "DelaySeconds",
+        "MessageRetentionPeriod",
+        "RedrivePolicy",
+        Created,
+        Modified,
+        .. Stored,
+        Fifo,
+        .. StoredForFifo,
     ];
 
     /// <summary>Validates the attributes from a client and adds them to a patch.</summary>
-    public static void Set(IReadOnlyList<KeyValuePair<string, string>> attributes, byte[] queue, SqsLimits limits, SettingsPatch patch)
+    public static void Set(
+        IReadOnlyList<KeyValuePair<string, string>> attributes,
+        byte[] queue,
+        SqsLimits limits,
+        SettingsPatch patch
+    )
     {
         foreach ((string name, string value) in attributes)
         {
             switch (name)
             {
-                case "VisibilityTimeout": patch.SetDefault("leaseMs", Math.Max(Milliseconds(name, value, limits.MaxLeaseMs), limits.MinLeaseMs)); break;
-                case "DelaySeconds": patch.SetDefault("delayMs", Milliseconds(name, value, JobLimits.MaxDurationMs)); break;
+                case "VisibilityTimeout":
+                    patch.SetDefault("leaseMs", Math.Max(Milliseconds(name, value, limits.MaxLeaseMs), limits.MinLeaseMs));
+                    break;
+                case "DelaySeconds":
+                    patch.SetDefault("delayMs", Milliseconds(name, value, JobLimits.MaxDurationMs));
+                    break;
                 case "MessageRetentionPeriod":
                     // Reject zero, which would expire every message immediately.
-                    patch.SetDefault("expireAfterMs", Milliseconds(name, value, JobLimits.MaxDurationMs) is > 0 and var period ? period : throw InvalidValue(name, value));
+                    patch.SetDefault(
+                        "expireAfterMs",
+                        Milliseconds(name, value, JobLimits.MaxDurationMs) is > 0 and var period
+                            ? period
+                            : throw InvalidValue(name, value)
+                    );
                     break;
-                case "RedrivePolicy": SetRedrive(value, queue, patch); break;
+                case "RedrivePolicy":
+                    SetRedrive(value, queue, patch);
+                    break;
                 case ReceiveWait:
                     Milliseconds(name, value, limits.WaitMs);
                     patch.SetHeader(QueueState.AttributePrefix + name, value);
                     break;
                 case Fifo:
                     // The queue's name determines whether it is a FIFO queue.
-                    if (value != (QueueState.IsFifoName(queue) ? "true" : "false")) throw InvalidName(value);
+                    if (value != (QueueState.IsFifoName(queue) ? "true" : "false"))
+                        throw InvalidName(value);
                     break;
                 default:
-                    bool isStored = Stored.Contains(name, StringComparer.Ordinal) || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
-                    if (!isStored) throw UnknownName(name);
-                    if (!Protocol.MessageText.IsValid(value)) throw InvalidValue(name, value);
+                    bool isStored =
+                        Stored.Contains(name, StringComparer.Ordinal)
+                        || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
+                    if (!isStored)
+                        throw UnknownName(name);
+                    if (!Protocol.MessageText.IsValid(value))
+                        throw InvalidValue(name, value);
                     patch.SetHeader(QueueState.AttributePrefix + name, value.Length == 0 ? null : value);
                     break;
             }
@@ -65,58 +103,83 @@ internal static class QueueAttributes
     }
 
     /// <summary>Returns the requested attributes. <c>All</c> selects every attribute.</summary>
-    public static IReadOnlyList<KeyValuePair<string, string>> Of(QueueState queue, IReadOnlyList<string> requested, SqsLimits limits)
+    public static IReadOnlyList<KeyValuePair<string, string>> Of(
+        QueueState queue,
+        IReadOnlyList<string> requested,
+        SqsLimits limits
+    )
     {
         foreach (string attribute in requested)
         {
-            if (attribute != "All" && !Reported.Contains(attribute, StringComparer.Ordinal)) throw UnknownName(attribute);
+            if (attribute != "All" && !Reported.Contains(attribute, StringComparer.Ordinal))
+                throw UnknownName(attribute);
         }
 
         return
         [
-            .. from attribute in requested.Contains("All", StringComparer.Ordinal) ? Reported : requested.Distinct(StringComparer.Ordinal)
-               let value = ValueOf(queue, attribute, limits)
-               where value is not null
-               select KeyValuePair.Create(attribute, value),
+            .. from attribute in requested.Contains("All", StringComparer.Ordinal)
+                ? Reported
+                : requested.Distinct(StringComparer.Ordinal)
+            let value = ValueOf(queue, attribute, limits)
+            where value is not null
+            select KeyValuePair.Create(attribute, value),
         ];
     }
 
-    private static string? ValueOf(QueueState queue, string attribute, SqsLimits limits) => attribute switch
-    {
-        "ApproximateNumberOfMessages" => Number(queue.Visible),
-        "ApproximateNumberOfMessagesNotVisible" => Number(queue.InFlight),
-        "ApproximateNumberOfMessagesDelayed" => Number(queue.Delayed),
-        "QueueArn" => QueueAddress.ArnOf(queue.Name),
-        "VisibilityTimeout" => Number((queue.Settings.Defaults.LeaseMs ?? DefaultLeaseMs) / 1000),
-        "DelaySeconds" => Number((queue.Settings.Defaults.DelayMs ?? 0) / 1000),
-        // Without this setting, messages are retained forever. Clients parse the value as a 32-bit integer.
-        "MessageRetentionPeriod" => Number(Math.Min((queue.Settings.Defaults.ExpireAfterMs ?? long.MaxValue) / 1000, int.MaxValue)),
-        MessageSize => queue.StoredAttribute(attribute) ?? Number(limits.MessageBytes),
-        "RedrivePolicy" => RedrivePolicy.Of(queue),
-        Fifo => queue.IsFifo ? "true" : null,
-        ContentBasedDeduplication when queue.IsFifo => queue.IsTrue(attribute) ? "true" : "false",
-        ReceiveWait => queue.StoredAttribute(attribute) ?? "0",
-        _ => queue.StoredAttribute(attribute),
-    };
+    private static string? ValueOf(QueueState queue, string attribute, SqsLimits limits) =>
+        attribute switch
+        {
+            "ApproximateNumberOfMessages" => Number(queue.Visible),
+            "ApproximateNumberOfMessagesNotVisible" => Number(queue.InFlight),
+            "ApproximateNumberOfMessagesDelayed" => Number(queue.Delayed),
+            "QueueArn" => QueueAddress.ArnOf(queue.Name),
+            "VisibilityTimeout" => Number((queue.Settings.Defaults.LeaseMs ?? DefaultLeaseMs) / 1000),
+            "DelaySeconds" => Number((queue.Settings.Defaults.DelayMs ?? 0) / 1000),
+            // Without this setting, messages are retained forever. Clients parse the value as a 32-bit integer.
+            "MessageRetentionPeriod" => Number(
+                Math.Min((queue.Settings.Defaults.ExpireAfterMs ?? long.MaxValue) / 1000, int.MaxValue)
+            ),
+            MessageSize => queue.StoredAttribute(attribute) ?? Number(limits.MessageBytes),
+            "RedrivePolicy" => RedrivePolicy.Of(queue),
+            Fifo => queue.IsFifo ? "true" : null,
+            ContentBasedDeduplication when queue.IsFifo => queue.IsTrue(attribute) ? "true" : "false",
+            ReceiveWait => queue.StoredAttribute(attribute) ?? "0",
+            _ => queue.StoredAttribute(attribute),
+        };
 
     private static void SetRedrive(string value, byte[] queue, SettingsPatch patch)
     {
         RedrivePolicy? policy = value.Length == 0 ? null : RedrivePolicy.Parse(value);
-        if (policy?.DeadLetterQueue.AsSpan().SequenceEqual(queue) == true) throw InvalidValue("RedrivePolicy", value);
+        if (policy?.DeadLetterQueue.AsSpan().SequenceEqual(queue) == true)
+            throw InvalidValue("RedrivePolicy", value);
         patch.Set("deadLetterQueue", policy is null ? null : System.Text.Encoding.ASCII.GetString(policy.DeadLetterQueue));
         patch.SetDefault("maxAttempts", policy?.MaxReceives);
     }
 
     private static long Milliseconds(string name, string value, long maxMs) =>
-        long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds) && seconds <= maxMs / 1000 ? seconds * 1000 : throw InvalidValue(name, value);
+        long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds) && seconds <= maxMs / 1000
+            ? seconds * 1000
+            : throw InvalidValue(name, value);
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private static SqsException InvalidName(string isFifo) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Sanitize(isFifo)} for parameter FifoQueue is invalid. Reason: A queue name must end with the .fifo suffix if, and only if, it is a FIFO queue."));
+    private static SqsException InvalidName(string isFifo) =>
+        new(
+            SqsError.Invalid(
+                $"Value {Protocol.MessageText.Sanitize(isFifo)} for parameter FifoQueue is invalid. Reason: "
+                    + $"A queue name must end with the .fifo suffix if, and only if, it is a FIFO queue."
+            )
+        );
 
-    private static SqsException UnknownName(string name) => new(new SqsError(400, "InvalidAttributeName", $"Unknown Attribute {Protocol.MessageText.Sanitize(name)}."));
+    private static SqsException UnknownName(string name) =>
+        new(new SqsError(400, "InvalidAttributeName", $"Unknown Attribute {Protocol.MessageText.Sanitize(name)}."));
 
     private static SqsException InvalidValue(string name, string value) =>
-        new(new SqsError(400, "InvalidAttributeValue", $"Invalid value for the parameter {name}: {Protocol.MessageText.Sanitize(value)}."));
+        new(
+            new SqsError(
+                400,
+                "InvalidAttributeValue",
+                $"Invalid value for the parameter {name}: {Protocol.MessageText.Sanitize(value)}."
+            )
+        );
 }

@@ -40,14 +40,15 @@ internal sealed class QueueState
     public long Delayed { get; private init; }
 
     /// <summary>Gets the stored attributes and tags, keyed by their prefixed names.</summary>
-    public IReadOnlyDictionary<string, string> StoredHeaders { get; private init; } = new Dictionary<string, string>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> StoredHeaders { get; private init; } =
+        new Dictionary<string, string>(StringComparer.Ordinal);
 
     public IReadOnlyList<KeyValuePair<string, string>> Tags =>
-    [
-        .. from one in StoredHeaders
-           where one.Key.StartsWith(TagPrefix, StringComparison.Ordinal)
-           select KeyValuePair.Create(one.Key[TagPrefix.Length..], one.Value),
-    ];
+        [
+            .. from one in StoredHeaders
+            where one.Key.StartsWith(TagPrefix, StringComparison.Ordinal)
+            select KeyValuePair.Create(one.Key[TagPrefix.Length..], one.Value),
+        ];
 
     /// <summary>Returns a stored attribute, or null if it is not set.</summary>
     public string? StoredAttribute(string name) => StoredHeaders.GetValueOrDefault(AttributePrefix + name);
@@ -64,9 +65,11 @@ internal sealed class QueueState
     public static QueueState Read(byte[] name, ReadOnlySpan<byte> encoded)
     {
         var reader = new MessagePackReader(encoded);
-        if (!QueueView.TryRead(ref reader, out QueueView view)) throw new InvalidDataException("A queue returned by the state machine could not be decoded.");
+        if (!QueueView.TryRead(ref reader, out QueueView view))
+            throw new InvalidDataException("A queue returned by the state machine could not be decoded.");
         // Settings that were too large to be included in the view are treated as absent.
-        if (!QueueSettings.TryParse(view.Settings, out QueueSettings settings)) settings = QueueSettings.None;
+        if (!QueueSettings.TryParse(view.Settings, out QueueSettings settings))
+            settings = QueueSettings.None;
         return new QueueState(name)
         {
             Exists = true,

@@ -19,7 +19,11 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
             JsonElement count = root.GetProperty("maxReceiveCount");
             byte[] queue = QueueAddress.ParseArn(root.GetProperty("deadLetterTargetArn").GetString() ?? "");
             string text = count.ValueKind == JsonValueKind.String ? count.GetString()! : count.GetRawText();
-            if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long maxReceives) && maxReceives is >= 1 and <= MaxAttempts) return new RedrivePolicy(queue, maxReceives);
+            if (
+                long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long maxReceives)
+                && maxReceives is >= 1 and <= MaxAttempts
+            )
+                return new RedrivePolicy(queue, maxReceives);
         }
         catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
         {
@@ -30,10 +34,19 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
     }
 
     /// <summary>Returns the queue's redrive policy as JSON, or null if it has none.</summary>
-    public static string? Of(QueueState queue) => queue.Settings is { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives }
-        ? string.Create(CultureInfo.InvariantCulture, $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue))}}","maxReceiveCount":{{maxReceives}}}""")
-        : null;
+    public static string? Of(QueueState queue) =>
+        queue.Settings is { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives }
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue))}}","maxReceiveCount":{{maxReceives}}}"""
+            )
+            : null;
 
-    private static SqsException Invalid(string json) => new(SqsError.Invalid(
-        $"Value {Protocol.MessageText.Sanitize(json)} for parameter RedrivePolicy is invalid. Reason: It requires deadLetterTargetArn and a maxReceiveCount from 1 to {MaxAttempts}."));
+    private static SqsException Invalid(string json) =>
+        new(
+            SqsError.Invalid(
+                $"Value {Protocol.MessageText.Sanitize(json)} for parameter RedrivePolicy is invalid. Reason: "
+                    + $"It requires deadLetterTargetArn and a maxReceiveCount from 1 to {MaxAttempts}."
+            )
+        );
 }

@@ -26,12 +26,15 @@ internal sealed class SettingsPatch
     public byte[] ToCommand(byte[] queue)
     {
         var defaults = new Dictionary<string, object?>(_defaults, StringComparer.Ordinal);
-        if (_headers.Count > 0) defaults["headers"] = _headers;
+        if (_headers.Count > 0)
+            defaults["headers"] = _headers;
         var settings = new Dictionary<string, object?>(_queue, StringComparer.Ordinal);
-        if (defaults.Count > 0) settings["defaults"] = defaults;
+        if (defaults.Count > 0)
+            settings["defaults"] = defaults;
         using var map = new PooledBuffer();
         Write(new MessagePackWriter(map), settings);
-        if (map.Length > JobLimits.MaxSettingsBytes) throw new SqsException(SqsError.Invalid("The attributes and tags are too long."));
+        if (map.Length > JobLimits.MaxSettingsBytes)
+            throw new SqsException(SqsError.Invalid("The attributes and tags are too long."));
         using var command = new PooledBuffer();
         PutQueueCommand.Write(new MessagePackWriter(command), default, queue, replaceAll: false, map.WrittenSpan);
         return command.WrittenSpan.ToArray();
@@ -45,10 +48,18 @@ internal sealed class SettingsPatch
             writer.WriteString(name);
             switch (value)
             {
-                case null: writer.WriteNil(); break;
-                case string text: writer.WriteString(text); break;
-                case long number: writer.WriteInt64(number); break;
-                default: Write(writer, (Dictionary<string, object?>)value); break;
+                case null:
+                    writer.WriteNil();
+                    break;
+                case string text:
+                    writer.WriteString(text);
+                    break;
+                case long number:
+                    writer.WriteInt64(number);
+                    break;
+                default:
+                    Write(writer, (Dictionary<string, object?>)value);
+                    break;
             }
         }
     }

@@ -35,9 +35,10 @@ internal static partial class LinuxCalls
     /// Resolves symbols from the process itself, as a C program does, instead of from a specific library file. This lets a
     /// preloaded fault injection shim intercept the calls, and makes the name of the C library irrelevant.
     /// </summary>
-    static LinuxCalls() => NativeLibrary.SetDllImportResolver(
-        typeof(LinuxCalls).Assembly,
-        static (name, _, _) => name == Libc ? NativeLibrary.GetMainProgramHandle() : IntPtr.Zero);
+    static LinuxCalls() =>
+        NativeLibrary.SetDllImportResolver(typeof(LinuxCalls).Assembly, static (name, _, _) =>
+            name == Libc ? NativeLibrary.GetMainProgramHandle() : IntPtr.Zero
+        );
 
     /// <summary>struct iovec.</summary>
     [StructLayout(LayoutKind.Sequential)]

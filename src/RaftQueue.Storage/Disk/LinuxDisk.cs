@@ -23,16 +23,20 @@ public sealed class LinuxDisk : SystemDisk
     public override void CreateDirectory(string path)
     {
         string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        if (Directory.Exists(full)) return;
+        if (Directory.Exists(full))
+            return;
         string? parent = Path.GetDirectoryName(full);
-        if (parent is not null) CreateDirectory(parent);
+        if (parent is not null)
+            CreateDirectory(parent);
         base.CreateDirectory(full);
-        if (parent is not null) SyncDirectory(parent);
+        if (parent is not null)
+            SyncDirectory(parent);
     }
 
     public override void Rename(string from, string to)
     {
-        if (LinuxCalls.Rename(from, to) != 0) throw new DiskException("rename", from, Marshal.GetLastPInvokeError());
+        if (LinuxCalls.Rename(from, to) != 0)
+            throw new DiskException("rename", from, Marshal.GetLastPInvokeError());
     }
 
     public override void SyncDirectory(string path)
@@ -41,7 +45,8 @@ public sealed class LinuxDisk : SystemDisk
         while (LinuxCalls.Sync(handle) != 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            if (errno != LinuxCalls.Interrupted) throw new DiskException("fsync", path, errno);
+            if (errno != LinuxCalls.Interrupted)
+                throw new DiskException("fsync", path, errno);
         }
     }
 
@@ -49,14 +54,15 @@ public sealed class LinuxDisk : SystemDisk
     {
         CreateDirectory(directory);
         string path = Path.Combine(directory, "lock");
-        SafeFileHandle handle = OpenHandle(
-            path, LinuxCalls.OpenReadWrite | LinuxCalls.OpenCreate | LinuxCalls.OpenCloseOnExec);
+        SafeFileHandle handle = OpenHandle(path, LinuxCalls.OpenReadWrite | LinuxCalls.OpenCreate | LinuxCalls.OpenCloseOnExec);
         while (LinuxCalls.Lock(handle, LinuxCalls.LockExclusiveNonBlocking) != 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            if (errno == LinuxCalls.Interrupted) continue;
+            if (errno == LinuxCalls.Interrupted)
+                continue;
             handle.Dispose();
-            if (errno == LinuxCalls.WouldBlock) throw new DirectoryInUseException($"'{path}' is held by another process");
+            if (errno == LinuxCalls.WouldBlock)
+                throw new DirectoryInUseException($"'{path}' is held by another process");
             throw new DiskException("flock", path, errno);
         }
 
@@ -68,9 +74,11 @@ public sealed class LinuxDisk : SystemDisk
         while (true)
         {
             int descriptor = LinuxCalls.Open(path, flags, OwnerFile);
-            if (descriptor >= 0) return new SafeFileHandle(descriptor, ownsHandle: true);
+            if (descriptor >= 0)
+                return new SafeFileHandle(descriptor, ownsHandle: true);
             int errno = Marshal.GetLastPInvokeError();
-            if (errno != LinuxCalls.Interrupted) throw new DiskException("open", path, errno);
+            if (errno != LinuxCalls.Interrupted)
+                throw new DiskException("open", path, errno);
         }
     }
 }

@@ -25,7 +25,8 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
         {
             var vector = new LinuxCalls.IoVector { Base = start, Length = (nuint)buffer.Length };
             nint count = LinuxCalls.ReadVectorAt(Handle, &vector, 1, offset, LinuxCalls.ReadWithoutWaiting);
-            if (count >= 0) return count == buffer.Length;
+            if (count >= 0)
+                return count == buffer.Length;
         }
 
         return Marshal.GetLastPInvokeError() == LinuxCalls.NotSupported && ReadAt(offset, buffer) == buffer.Length;
@@ -46,7 +47,8 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
     {
         while (LinuxCalls.DataSync(Handle) != 0)
         {
-            if (Marshal.GetLastPInvokeError() != LinuxCalls.Interrupted) throw new DiskException("fdatasync", Path, Marshal.GetLastPInvokeError());
+            if (Marshal.GetLastPInvokeError() != LinuxCalls.Interrupted)
+                throw new DiskException("fdatasync", Path, Marshal.GetLastPInvokeError());
         }
     }
 
@@ -60,7 +62,8 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
             // Write real zeros instead of only reserving extents. Overwriting a written block changes no metadata, so the log's
             // fdatasync remains a single device write. A randomly read file grows a lot and is rarely synced, so reserved
             // extents, which also read as zeros, are sufficient for it.
-            if (!reserved || !Volatile.Read(ref _readAtRandom)) WriteZeros(offset, length);
+            if (!reserved || !Volatile.Read(ref _readAtRandom))
+                WriteZeros(offset, length);
         }
 
         DataSync();
@@ -75,7 +78,8 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
             _ => LinuxCalls.AdviceDoNotNeed,
         };
 
-        if (advice == DiskAdvice.RandomReads) Volatile.Write(ref _readAtRandom, true);
+        if (advice == DiskAdvice.RandomReads)
+            Volatile.Write(ref _readAtRandom, true);
         // The result only indicates whether the kernel accepted the advice. A disk error is reported by the read itself.
         _ = LinuxCalls.Advise(Handle, offset, length, number);
     }
@@ -89,11 +93,12 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
         do
         {
             errno = LinuxCalls.Allocate(Handle, offset, length);
-        }
-        while (errno == LinuxCalls.Interrupted);
+        } while (errno == LinuxCalls.Interrupted);
 
-        if (errno == LinuxCalls.NotSupported) return false;
-        if (errno != 0) throw new DiskException("posix_fallocate", Path, errno);
+        if (errno == LinuxCalls.NotSupported)
+            return false;
+        if (errno != 0)
+            throw new DiskException("posix_fallocate", Path, errno);
         return true;
     }
 }

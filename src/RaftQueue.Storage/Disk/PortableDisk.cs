@@ -15,17 +15,16 @@ public sealed class PortableDisk : SystemDisk
     /// </summary>
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
 
-    public override IDiskFile Open(string path, bool create) => new PortableFile(path, OpenHandle(path, create ? FileMode.OpenOrCreate : FileMode.Open, Shared));
+    public override IDiskFile Open(string path, bool create) =>
+        new PortableFile(path, OpenHandle(path, create ? FileMode.OpenOrCreate : FileMode.Open, Shared));
 
     public override void Rename(string from, string to) => Try("rename", from, () =>
-    {
-        File.Move(from, to, overwrite: true);
-        return true;
-    });
+        {
+            File.Move(from, to, overwrite: true);
+            return true;
+        });
 
-    public override void SyncDirectory(string path)
-    {
-    }
+    public override void SyncDirectory(string path) { }
 
     public override IDisposable LockDirectory(string directory)
     {

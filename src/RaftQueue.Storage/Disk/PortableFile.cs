@@ -18,13 +18,15 @@ internal sealed partial class PortableFile(string path, SafeFileHandle handle) :
     {
         while (!TrySync())
         {
-            if (Marshal.GetLastPInvokeError() != Interrupted) throw new DiskException("fsync", Path, Marshal.GetLastPInvokeError());
+            if (Marshal.GetLastPInvokeError() != Interrupted)
+                throw new DiskException("fsync", Path, Marshal.GetLastPInvokeError());
         }
     }
 
     private bool TrySync()
     {
-        if (OperatingSystem.IsWindows()) return FlushFileBuffers(Handle);
+        if (OperatingSystem.IsWindows())
+            return FlushFileBuffers(Handle);
         return OperatingSystem.IsMacOS() ? Control(Handle, FullSync) >= 0 : Sync(Handle) == 0;
     }
 

@@ -17,18 +17,22 @@ public abstract class SystemDisk : IDisk
     public bool FileExists(string path) => File.Exists(path);
 
     public IReadOnlyList<string> ListFiles(string directory) =>
-        Directory.Exists(directory) ? [.. new DirectoryInfo(directory).EnumerateFiles().Select(file => file.Name).Order(StringComparer.Ordinal)] : [];
+        Directory.Exists(directory)
+            ? [.. new DirectoryInfo(directory).EnumerateFiles().Select(file => file.Name).Order(StringComparer.Ordinal)]
+            : [];
 
-    public virtual void CreateDirectory(string path) => Try("mkdir", path, () =>
-        OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerOnly));
+    public virtual void CreateDirectory(string path) =>
+        Try("mkdir", path, () =>
+            OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerOnly)
+        );
 
     public abstract void Rename(string from, string to);
 
     public void Delete(string path) => Try("unlink", path, () =>
-    {
-        File.Delete(path);
-        return true;
-    });
+        {
+            File.Delete(path);
+            return true;
+        });
 
     public abstract void SyncDirectory(string path);
 

@@ -23,7 +23,8 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         int done = 0;
         try
         {
-            while (done < buffer.Length && RandomAccess.Read(Handle, buffer[done..], offset + done) is > 0 and var count) done += count;
+            while (done < buffer.Length && RandomAccess.Read(Handle, buffer[done..], offset + done) is > 0 and var count)
+                done += count;
         }
         catch (Exception failure) when (IsDiskError(failure))
         {
@@ -79,9 +80,7 @@ internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFi
         }
     }
 
-    public virtual void Advise(DiskAdvice advice, long offset, long length)
-    {
-    }
+    public virtual void Advise(DiskAdvice advice, long offset, long length) { }
 
     public void Dispose() => Handle.Dispose();
 

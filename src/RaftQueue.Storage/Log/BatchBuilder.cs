@@ -53,7 +53,8 @@ internal sealed class BatchBuilder(int shards)
     /// <summary>Adds a restart record. Returns false if the batch is full.</summary>
     public bool TryAddRestart(ShardId shard, LogPosition position)
     {
-        if (!HasCapacity(0)) return false;
+        if (!HasCapacity(0))
+            return false;
         AddRecord(new BatchRecord(BatchRecordKind.Restart, shard, 0, position.Index, position.Term, Term.Zero, 0));
         return true;
     }
@@ -76,9 +77,17 @@ internal sealed class BatchBuilder(int shards)
             count++;
         }
 
-        if (count == 0) return null;
+        if (count == 0)
+            return null;
         var record = new BatchRecord(
-            BatchRecordKind.Run, append.Shard, count, before.Index.Next, before.Term, append.Position.Term, bytes);
+            BatchRecordKind.Run,
+            append.Shard,
+            count,
+            before.Index.Next,
+            before.Term,
+            append.Position.Term,
+            bytes
+        );
         AddRecord(record);
         return record;
     }
@@ -87,7 +96,12 @@ internal sealed class BatchBuilder(int shards)
     /// Seals the batch and returns the buffers to write at <paramref name="position"/>. They are padded to full blocks, so that
     /// the kernel does not have to read a block first.
     /// </summary>
-    public IReadOnlyList<ReadOnlyMemory<byte>> Finish(WalPosition position, WalPosition syncedTo, byte[]? segmentHeader, out WalPosition end)
+    public IReadOnlyList<ReadOnlyMemory<byte>> Finish(
+        WalPosition position,
+        WalPosition syncedTo,
+        byte[]? segmentHeader,
+        out WalPosition end
+    )
     {
         uint dataCrc = BatchHeader.StartDataCrc(position);
         for (int part = 1; part < _parts.Count; part++)
@@ -99,15 +113,18 @@ internal sealed class BatchBuilder(int shards)
         _parts[0] = _header.AsMemory(0, HeaderBytes);
         long size = WalFormat.RoundUp(HeaderBytes + _dataBytes);
         int padding = (int)(size - HeaderBytes - _dataBytes);
-        if (padding > 0) _parts.Add(Padding.AsMemory(0, padding));
-        if (segmentHeader is not null) _parts.Insert(0, segmentHeader);
+        if (padding > 0)
+            _parts.Add(Padding.AsMemory(0, padding));
+        if (segmentHeader is not null)
+            _parts.Insert(0, segmentHeader);
         end = position with { Offset = checked(position.Offset + (int)size) };
         return _parts;
     }
 
     private bool HasCapacity(int entryBytes)
     {
-        if (_records >= MaxRecords || (_dataBytes > 0 && _dataBytes + entryBytes > FullBytes)) return false;
+        if (_records >= MaxRecords || (_dataBytes > 0 && _dataBytes + entryBytes > FullBytes))
+            return false;
         return WalFormat.RoundUp(BatchHeader.SizeOf(shards, _records + 1) + (long)_dataBytes + entryBytes) <= _capacity;
     }
 
@@ -120,6 +137,7 @@ internal sealed class BatchBuilder(int shards)
 
     private void Reserve(int bytes)
     {
-        if (_header.Length < bytes) Array.Resize(ref _header, Math.Max(bytes, _header.Length * 2));
+        if (_header.Length < bytes)
+            Array.Resize(ref _header, Math.Max(bytes, _header.Length * 2));
     }
 }

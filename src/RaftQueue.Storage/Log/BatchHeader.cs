@@ -14,8 +14,14 @@ namespace RaftQueue.Storage;
 /// <param name="Position">The position of the batch in the log.</param>
 /// <param name="SyncedTo">The log was synced up to this position when the batch was built.</param>
 internal sealed record BatchHeader(
-    WalPosition Position, WalPosition SyncedTo, (ShardId Shard, ShardRow Row)[] Rows, BatchRecord[] Records,
-    int HeaderBytes, int DataBytes, uint DataCrc)
+    WalPosition Position,
+    WalPosition SyncedTo,
+    (ShardId Shard, ShardRow Row)[] Rows,
+    BatchRecord[] Records,
+    int HeaderBytes,
+    int DataBytes,
+    uint DataCrc
+)
 {
     public const int FixedSize = 48;
 
@@ -44,7 +50,14 @@ internal sealed record BatchHeader(
     /// Writes the fixed part of the header and its checksum. The rows and records must already follow the fixed part.
     /// </summary>
     public static void Seal(
-        Span<byte> header, WalPosition position, WalPosition syncedTo, int shards, int records, int dataBytes, uint dataCrc)
+        Span<byte> header,
+        WalPosition position,
+        WalPosition syncedTo,
+        int shards,
+        int records,
+        int dataBytes,
+        uint dataCrc
+    )
     {
         header[..FixedSize].Clear();
         BinaryPrimitives.WriteUInt32LittleEndian(header, Magic);
@@ -64,11 +77,17 @@ internal sealed record BatchHeader(
     /// </summary>
     public static int PeekSize(ReadOnlySpan<byte> start, WalPosition position, long segmentBytes)
     {
-        if (start.Length < FixedSize || BinaryPrimitives.ReadUInt32LittleEndian(start) != Magic) return 0;
-        if (BinaryPrimitives.ReadInt64LittleEndian(start[8..]) != position.Segment) return 0;
-        if (BinaryPrimitives.ReadInt32LittleEndian(start[16..]) != position.Offset) return 0;
+        if (start.Length < FixedSize || BinaryPrimitives.ReadUInt32LittleEndian(start) != Magic)
+            return 0;
+        if (BinaryPrimitives.ReadInt64LittleEndian(start[8..]) != position.Segment)
+            return 0;
+        if (BinaryPrimitives.ReadInt32LittleEndian(start[16..]) != position.Offset)
+            return 0;
         int data = BinaryPrimitives.ReadInt32LittleEndian(start[20..]);
-        int size = SizeOf(BinaryPrimitives.ReadUInt16LittleEndian(start[4..]), BinaryPrimitives.ReadUInt16LittleEndian(start[6..]));
+        int size = SizeOf(
+            BinaryPrimitives.ReadUInt16LittleEndian(start[4..]),
+            BinaryPrimitives.ReadUInt16LittleEndian(start[6..])
+        );
         return data >= 0 && position.Offset + (long)size + data <= segmentBytes ? size : 0;
     }
 
@@ -77,7 +96,8 @@ internal sealed record BatchHeader(
     /// </summary>
     public static BatchHeader? TryRead(ReadOnlySpan<byte> header, WalPosition position)
     {
-        if (BinaryPrimitives.ReadUInt32LittleEndian(header[HeaderCrcOffset..]) != HeaderCrc(header)) return null;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(header[HeaderCrcOffset..]) != HeaderCrc(header))
+            return null;
         var rows = new (ShardId Shard, ShardRow Row)[BinaryPrimitives.ReadUInt16LittleEndian(header[4..])];
         var records = new BatchRecord[BinaryPrimitives.ReadUInt16LittleEndian(header[6..])];
         int dataBytes = BinaryPrimitives.ReadInt32LittleEndian(header[20..]);
@@ -91,13 +111,17 @@ internal sealed record BatchHeader(
         long recordBytes = 0;
         for (int index = 0; index < records.Length; index++, at += BatchRecord.Size)
         {
-            if (!BatchRecord.TryRead(header[at..], out records[index])) return null;
+            if (!BatchRecord.TryRead(header[at..], out records[index]))
+                return null;
             recordBytes += records[index].Bytes;
         }
 
-        if (recordBytes != dataBytes) return null;
+        if (recordBytes != dataBytes)
+            return null;
         var syncedTo = new WalPosition(
-            BinaryPrimitives.ReadInt64LittleEndian(header[24..]), BinaryPrimitives.ReadInt32LittleEndian(header[32..]));
+            BinaryPrimitives.ReadInt64LittleEndian(header[24..]),
+            BinaryPrimitives.ReadInt32LittleEndian(header[32..])
+        );
         uint dataCrc = BinaryPrimitives.ReadUInt32LittleEndian(header[DataCrcOffset..]);
         return new BatchHeader(position, syncedTo, rows, records, header.Length, dataBytes, dataCrc);
     }

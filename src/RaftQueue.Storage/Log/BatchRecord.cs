@@ -11,7 +11,14 @@ namespace RaftQueue.Storage;
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly record struct BatchRecord(
-    BatchRecordKind Kind, ShardId Shard, int Count, LogIndex Index, Term Term, Term LastTerm, int Bytes)
+    BatchRecordKind Kind,
+    ShardId Shard,
+    int Count,
+    LogIndex Index,
+    Term Term,
+    Term LastTerm,
+    int Bytes
+)
 {
     /// <summary>
     /// The encoded size. The layout matches the one in memory: kind u8, zero u8, shard u16, count i32, index i64, term i64, last

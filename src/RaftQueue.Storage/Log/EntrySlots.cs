@@ -35,13 +35,17 @@ internal sealed class EntrySlots
     }
 
     /// <summary>Returns the term of a stored entry or of the base, or null for any other index.</summary>
-    public Term? TermAt(LogIndex index) => index == Base.Index ? Base.Term : Holds(index) ? At(index).Term : null;
+    public Term? TermAt(LogIndex index) =>
+        index == Base.Index ? Base.Term
+        : Holds(index) ? At(index).Term
+        : null;
 
     public bool Contains(LogPosition position) => TermAt(position.Index) == position.Term;
 
     public void Add(EntrySlot slot)
     {
-        if (Count == _ring.Length) Resize(_ring.Length * 2);
+        if (Count == _ring.Length)
+            Resize(_ring.Length * 2);
         _ring[(_start + Count) & (_ring.Length - 1)] = slot;
         Count++;
     }
@@ -70,7 +74,8 @@ internal sealed class EntrySlots
             Count--;
         }
 
-        if (Count < _ring.Length / 8) Resize((int)BitOperations.RoundUpToPowerOf2((uint)(2 * Count)));
+        if (Count < _ring.Length / 8)
+            Resize((int)BitOperations.RoundUpToPowerOf2((uint)(2 * Count)));
     }
 
     public void Reset(LogPosition newBase)
@@ -84,7 +89,8 @@ internal sealed class EntrySlots
     private void Resize(int capacity)
     {
         capacity = Math.Max(InitialCapacity, capacity);
-        if (capacity == _ring.Length) return;
+        if (capacity == _ring.Length)
+            return;
         var ring = new EntrySlot[capacity];
         for (int index = 0; index < Count; index++)
         {

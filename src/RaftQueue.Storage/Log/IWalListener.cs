@@ -19,9 +19,7 @@ public interface IWalListener
     /// Called after the last <see cref="Persisted"/> of a write. The log holds no lock, so the listener may do short work here
     /// and may append.
     /// </summary>
-    void EndOfBatch()
-    {
-    }
+    void EndOfBatch() { }
 
     /// <summary>Reports that this hard state of the shard, or a newer one, is durable in both copies.</summary>
     void HardStatePersisted(ShardId shard, HardState state);

@@ -10,9 +10,10 @@ internal readonly record struct LogPosition(Term Term, LogIndex Index)
 {
     public bool IsZero => Index == LogIndex.Zero && Term == Term.Zero;
 
-    /// <summary>Whether a log that ends here is at least as up to date as one that ends at <paramref name="other"/> (Raft thesis 3.6.1).</summary>
-    public bool IsUpToDateWith(LogPosition other) =>
-        Term > other.Term || (Term == other.Term && Index >= other.Index);
+    /// <summary>
+    /// Whether a log that ends here is at least as up to date as one that ends at <paramref name="other"/> (Raft thesis 3.6.1).
+    /// </summary>
+    public bool IsUpToDateWith(LogPosition other) => Term > other.Term || (Term == other.Term && Index >= other.Index);
 
     public override string ToString() => $"{Index} of term {Term}";
 }

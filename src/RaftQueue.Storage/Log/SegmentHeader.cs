@@ -37,9 +37,12 @@ internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, 
     public static bool TryRead(ReadOnlySpan<byte> block, out SegmentHeader header)
     {
         header = default;
-        if (block.Length < CrcOffset + sizeof(uint)) return false;
-        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic) return false;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset])) return false;
+        if (block.Length < CrcOffset + sizeof(uint))
+            return false;
+        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic)
+            return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset]))
+            return false;
         header = MemoryMarshal.Read<SegmentHeader>(block[8..]);
         return true;
     }

@@ -22,8 +22,10 @@ internal sealed class SegmentPreparation(SegmentStore segments, IClock clock, Ac
         (bool full, bool exhausted) = (segments.IsFull, segments.IsExhausted);
         long next = segments.PrepareSlice(begin);
         _stopped = false;
-        if (full != segments.IsFull || (exhausted && !segments.IsExhausted)) changed();
-        if (next > begin || segments.IsExhausted) return next;
+        if (full != segments.IsFull || (exhausted && !segments.IsExhausted))
+            changed();
+        if (next > begin || segments.IsExhausted)
+            return next;
         long end = clock.MonotonicMicroseconds;
         return end + (PauseFactor * (end - begin));
     }

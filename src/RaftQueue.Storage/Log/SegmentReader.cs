@@ -17,7 +17,9 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
 
     /// <summary>Returns the segment's header, or null if it is corrupt or belongs to another segment.</summary>
     public SegmentHeader? ReadSegmentHeader() =>
-        SegmentHeader.TryRead(Get(0, SegmentHeader.Size), out SegmentHeader header) && header.Sequence == sequence ? header : null;
+        SegmentHeader.TryRead(Get(0, SegmentHeader.Size), out SegmentHeader header) && header.Sequence == sequence
+            ? header
+            : null;
 
     /// <summary>Returns the batch header at <paramref name="offset"/>, or null if there is no intact one.</summary>
     public BatchHeader? HeaderAt(int offset)
@@ -31,7 +33,8 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
     public bool IsDataIntact(BatchHeader header)
     {
         ReadOnlySpan<byte> data = DataOf(header);
-        return data.Length == header.DataBytes && Crc32C.Append(BatchHeader.StartDataCrc(header.Position), data) == header.DataCrc;
+        return data.Length == header.DataBytes
+            && Crc32C.Append(BatchHeader.StartDataCrc(header.Position), data) == header.DataCrc;
     }
 
     public ReadOnlySpan<byte> DataOf(BatchHeader header) => Get(header.Position.Offset + header.HeaderBytes, header.DataBytes);
@@ -44,7 +47,8 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
     {
         for (long at = offset; at + BatchHeader.FixedSize <= Math.Min(limit, Length); at += WalFormat.BlockBytes)
         {
-            if (HeaderAt((int)at) is { } header && accept(header)) return header;
+            if (HeaderAt((int)at) is { } header && accept(header))
+                return header;
         }
 
         return null;
@@ -55,7 +59,8 @@ internal sealed class SegmentReader(IDiskFile file, long sequence)
     {
         if (offset < _start || offset + length > _start + _length)
         {
-            if (_window.Length < length) _window = new byte[WalFormat.RoundUp(length)];
+            if (_window.Length < length)
+                _window = new byte[WalFormat.RoundUp(length)];
             _start = offset;
             _length = file.ReadAt(offset, _window);
         }

@@ -107,7 +107,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         string? spare;
         while (!TryTakeSpare(keep, out spare))
         {
-            if (PrepareSlice(now) > now && SpareCount <= keep) return false;
+            if (PrepareSlice(now) > now && SpareCount <= keep)
+                return false;
         }
 
         string path = PathOf(sequence);
@@ -132,14 +133,17 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
             return ILoopBody.Never;
         }
 
-        if (now < _retryAt) return _retryAt;
+        if (now < _retryAt)
+            return _retryAt;
         try
         {
-            if (_preparing is null && disk.FreeBytes(walDirectory) < options.SegmentBytes) return Full(now);
+            if (_preparing is null && disk.FreeBytes(walDirectory) < options.SegmentBytes)
+                return Full(now);
             _preparing ??= StartPreparation();
             long length = Math.Min(_preparing.Length + _sliceBytes, options.SegmentBytes);
             _preparing.Allocate(length);
-            if (length < options.SegmentBytes) return now;
+            if (length < options.SegmentBytes)
+                return now;
         }
         catch (DiskException failure) when (failure.IsDiskFull)
         {
@@ -213,7 +217,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         lock (_gate)
         {
             Segment? found = _live.Find(segment => segment.Sequence == sequence);
-            if (found is not null) found.Readers++;
+            if (found is not null)
+                found.Readers++;
             return found;
         }
     }
@@ -257,13 +262,15 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    private bool ShouldKeep(int spares) => spares < Reserve || _live.Count + spares < options.KeepSegments + options.StartSegments;
+    private bool ShouldKeep(int spares) =>
+        spares < Reserve || _live.Count + spares < options.KeepSegments + options.StartSegments;
 
     private Segment? TakeOldest(long below)
     {
         lock (_gate)
         {
-            if (_live.Count <= 1 || _live[0].Sequence >= below || _live[0].Readers > 0) return null;
+            if (_live.Count <= 1 || _live[0].Sequence >= below || _live[0].Readers > 0)
+                return null;
             Segment oldest = _live[0];
             _live.RemoveAt(0);
             return oldest;
@@ -291,7 +298,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         path = null;
         lock (_gate)
         {
-            if (_spares.Count <= keep) return false;
+            if (_spares.Count <= keep)
+                return false;
             path = _spares.Dequeue();
         }
 
@@ -310,7 +318,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
 
     private void DropPreparation()
     {
-        if (_preparing is null) return;
+        if (_preparing is null)
+            return;
         _preparing.Dispose();
         _preparing = null;
         disk.Delete(_preparingPath);

@@ -17,7 +17,8 @@ internal sealed class SegmentUse
             _items.RemoveAt(_items.Count - 1);
         }
 
-        if (_items.Count == 0 || _items[^1].Segment != segment) _items.Add((segment, first));
+        if (_items.Count == 0 || _items[^1].Segment != segment)
+            _items.Add((segment, first));
     }
 
     public void Clear() => _items.Clear();
@@ -28,7 +29,8 @@ internal sealed class SegmentUse
     /// </summary>
     public long? OldestNeeded(LogIndex released, LogIndex last)
     {
-        if (released >= last || _items.Count == 0) return null;
+        if (released >= last || _items.Count == 0)
+            return null;
         while (_items.Count > 1 && _items[1].First <= released.Next)
         {
             _items.RemoveAt(0);

@@ -85,9 +85,11 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    public int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into) => Read(from, to, maxBytes, into, waits: true);
+    public int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into) =>
+        Read(from, to, maxBytes, into, waits: true);
 
-    public int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into) => Read(from, to, maxBytes, into, waits: false);
+    public int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into) =>
+        Read(from, to, maxBytes, into, waits: false);
 
     private int Read(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into, bool waits)
     {
@@ -99,13 +101,14 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             {
                 EntrySlot slot = slots.At(index);
                 bytes += slot.Bytes;
-                if (bytes > maxBytes && wanted.Count > 0) break;
+                if (bytes > maxBytes && wanted.Count > 0)
+                    break;
                 wanted.Add(slot);
             }
         }
 
         int before = into.Count;
-        for (int next = 0; next < wanted.Count;)
+        for (int next = 0; next < wanted.Count; )
         {
             if (wanted[next].Entry is { } cached)
             {
@@ -115,7 +118,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             }
 
             int adjacentCount = CountAdjacent(wanted, next);
-            if (!ReadAdjacent(wanted.GetRange(next, adjacentCount), from + next, into, waits)) break;
+            if (!ReadAdjacent(wanted.GetRange(next, adjacentCount), from + next, into, waits))
+                break;
             next += adjacentCount;
         }
 
@@ -135,7 +139,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             Invariant.That(term is not null, "appended entries follow a stored entry or the last released one");
             for (LogIndex dropped = before.Next; slots.Holds(dropped); dropped = dropped.Next)
             {
-                if (slots.At(dropped).Entry is { } cached) _cachedBytes -= CostOf(cached);
+                if (slots.At(dropped).Entry is { } cached)
+                    _cachedBytes -= CostOf(cached);
             }
 
             slots.TruncateAfter(before);
@@ -159,10 +164,12 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         lock (_gate)
         {
             LogIndex through = LogIndex.Min(upTo, slots.Last.Index);
-            if (through <= slots.Base.Index) return null;
+            if (through <= slots.Base.Index)
+                return null;
             for (LogIndex index = slots.FirstIndex; index <= through; index = index.Next)
             {
-                if (slots.At(index).Entry is { } cached) _cachedBytes -= CostOf(cached);
+                if (slots.At(index).Entry is { } cached)
+                    _cachedBytes -= CostOf(cached);
             }
 
             slots.RemoveThrough(through);
@@ -179,7 +186,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     {
         lock (_gate)
         {
-            if (slots.Contains(position)) return false;
+            if (slots.Contains(position))
+                return false;
             slots.Reset(position);
             _cachedFrom = slots.FirstIndex;
             _cachedBytes = 0;
@@ -193,15 +201,19 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         lock (_gate)
         {
             // The entry has since been superseded or released, so it will not be read.
-            if (!slots.Holds(entry.Index)) return;
+            if (!slots.Holds(entry.Index))
+                return;
             ref EntrySlot slot = ref slots.At(entry.Index);
-            if (!ReferenceEquals(slot.Entry, entry)) return;
+            if (!ReferenceEquals(slot.Entry, entry))
+                return;
             slot.Position = position;
             while (_cachedBytes > cacheBytes && slots.Holds(_cachedFrom))
             {
                 ref EntrySlot oldest = ref slots.At(_cachedFrom);
-                if (oldest.Entry is not null && oldest.Position.Segment == 0) return;
-                if (oldest.Entry is not null) _cachedBytes -= CostOf(oldest.Entry);
+                if (oldest.Entry is not null && oldest.Position.Segment == 0)
+                    return;
+                if (oldest.Entry is not null)
+                    _cachedBytes -= CostOf(oldest.Entry);
                 oldest.Entry = null;
                 _cachedFrom = _cachedFrom.Next;
             }
@@ -222,9 +234,11 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
             EntrySlot previous = slots[first + count - 1];
             EntrySlot next = slots[first + count];
             bytes += next.Bytes;
-            bool adjacent = next.Position.Segment == previous.Position.Segment
+            bool adjacent =
+                next.Position.Segment == previous.Position.Segment
                 && next.Position.Offset == previous.Position.Offset + previous.Bytes;
-            if (!adjacent || bytes > MaxCoalescedReadBytes) break;
+            if (!adjacent || bytes > MaxCoalescedReadBytes)
+                break;
             count++;
         }
 
@@ -239,22 +253,30 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     {
         WalPosition position = adjacent[0].Position;
         Segment? segment = segments.TryAcquire(position.Segment);
-        if (segment is null) return false;
+        if (segment is null)
+            return false;
         try
         {
             byte[] data = GC.AllocateUninitializedArray<byte>(adjacent.Sum(slot => slot.Bytes));
             bool isCached = !waits && segment.File.TryReadNow(position.Offset, data);
-            if (!isCached && !waits && !PrefetchOrGiveUp(segment, position)) return false;
+            if (!isCached && !waits && !PrefetchOrGiveUp(segment, position))
+                return false;
             int read = isCached ? data.Length : segment.File.ReadAt(position.Offset, data);
             int at = 0;
             foreach (EntrySlot slot in adjacent)
             {
                 bool isComplete = at + slot.Bytes <= read;
-                if (!isComplete || !LogEntry.TryParse(data.AsMemory(at, slot.Bytes), out LogEntry? entry)
-                    || entry.Index != index || entry.Term != slot.Term || entry.Header.Shard != shard)
+                if (
+                    !isComplete
+                    || !LogEntry.TryParse(data.AsMemory(at, slot.Bytes), out LogEntry? entry)
+                    || entry.Index != index
+                    || entry.Term != slot.Term
+                    || entry.Header.Shard != shard
+                )
                 {
                     throw new StorageCorruptedException(
-                        $"'{segment.Path}' offset {position.Offset + at}: entry {index} of shard {shard} is corrupt");
+                        $"'{segment.Path}' offset {position.Offset + at}: entry {index} of shard {shard} is corrupt"
+                    );
                 }
 
                 into.Add(entry);
@@ -278,9 +300,12 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     {
         int at = _prefetches.FindIndex(prefetch => prefetch.Place == position);
         int tries = at < 0 ? 1 : _prefetches[at].Tries + 1;
-        if (at >= 0) _prefetches.RemoveAt(at);
-        if (tries > MaxTries) return true;
-        if (_prefetches.Count == MaxPrefetches) _prefetches.RemoveAt(0);
+        if (at >= 0)
+            _prefetches.RemoveAt(at);
+        if (tries > MaxTries)
+            return true;
+        if (_prefetches.Count == MaxPrefetches)
+            _prefetches.RemoveAt(0);
         _prefetches.Add((position, tries));
         segment.File.Advise(DiskAdvice.ReadSoon, position.Offset, ReadAheadBytes);
         return false;

@@ -18,7 +18,10 @@ internal static class WalFormat
 
     /// <summary>Returns the number that precedes the suffix in a file name, or null if the name has a different form.</summary>
     public static long? NumberIn(string name, string suffix) =>
-        name.EndsWith(suffix, StringComparison.Ordinal) && long.TryParse(name.AsSpan(0, name.Length - suffix.Length), out long number) ? number : null;
+        name.EndsWith(suffix, StringComparison.Ordinal)
+        && long.TryParse(name.AsSpan(0, name.Length - suffix.Length), out long number)
+            ? number
+            : null;
 
     public static string WalDirectory(string directory) => Path.Combine(directory, "wal");
 }

@@ -78,7 +78,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     {
         foreach (string name in disk.ListFiles(walDirectory))
         {
-            if (SegmentHeader.SequenceOf(name) is not { } sequence) continue;
+            if (SegmentHeader.SequenceOf(name) is not { } sequence)
+                continue;
             string path = Path.Combine(walDirectory, name);
             IDiskFile file = LatchedFile.Open(disk, path, create: false);
             var reader = new SegmentReader(file, sequence);
@@ -109,7 +110,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
 
     /// <summary>Returns whether a batch proves that this segment's unreadable header was synced.</summary>
     private static bool WasHeaderSynced(ScannedSegment file) =>
-        file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence) is not null;
+        file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence)
+            is not null;
 
     private void Replay(int chainIndex)
     {
@@ -132,16 +134,21 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         {
             BatchHeader? batch = segment.Reader.HeaderAt(offset);
             bool intact = batch is not null && segment.Reader.IsDataIntact(batch) && TryApply(segment, batch);
-            if (!intact && !endKnown && !IsProvenCorruption(segment, offset)) break;
-            if (intact && newest) NewestBatches.Add(batch!);
+            if (!intact && !endKnown && !IsProvenCorruption(segment, offset))
+                break;
+            if (intact && newest)
+                NewestBatches.Add(batch!);
             offset = intact ? batch!.End.Offset : SkipCorruption(segment, offset, batch, limit);
         }
 
-        if (!newest) return;
+        if (!newest)
+            return;
         End = offset;
         if (segment.Header is { } header && segment.Reader.Length < header.SegmentBytes)
         {
-            Truncation = $"'{segment.Path}' has {segment.Reader.Length} bytes but was created with {header.SegmentBytes}: the end of the log is missing";
+            Truncation =
+                $"'{segment.Path}' has {segment.Reader.Length} bytes but was created with {header.SegmentBytes}: "
+                + $"the end of the log is missing";
         }
     }
 
@@ -152,20 +159,24 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     private void FindTruncatedSegment()
     {
         long newest = Chain.Count == 0 ? 0 : Chain[^1].Sequence;
-        if (_files.Find(file => file.Sequence > newest && file.Reader.Length < WalFormat.MinSegmentBytes) is not { } truncated) return;
-        Truncation = $"'{truncated.Path}' has {truncated.Reader.Length} bytes, less than the minimum segment size: the end of the log is missing";
+        if (_files.Find(file => file.Sequence > newest && file.Reader.Length < WalFormat.MinSegmentBytes) is not { } truncated)
+            return;
+        Truncation =
+            $"'{truncated.Path}' has {truncated.Reader.Length} bytes, less than the minimum segment size: "
+            + $"the end of the log is missing";
     }
 
     private void Advance(WalPosition syncedTo)
     {
-        if (syncedTo > SyncedTo) SyncedTo = syncedTo;
+        if (syncedTo > SyncedTo)
+            SyncedTo = syncedTo;
     }
 
     private static bool IsProvenCorruption(ScannedSegment segment, int offset)
     {
         var bad = new WalPosition(segment.Sequence, offset);
-        return segment.Reader.NextHeader(
-            offset + WalFormat.BlockBytes, segment.Reader.Length, header => header.SyncedTo > bad) is not null;
+        return segment.Reader.NextHeader(offset + WalFormat.BlockBytes, segment.Reader.Length, header => header.SyncedTo > bad)
+            is not null;
     }
 
     private int SkipCorruption(ScannedSegment segment, int offset, BatchHeader? batch, long limit)
@@ -180,7 +191,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
             ApplyRows(batch);
             foreach (BatchRecord record in batch.Records)
             {
-                if (record.Shard.Value < Shards.Length) Shards[record.Shard.Value].ApplyLost(record);
+                if (record.Shard.Value < Shards.Length)
+                    Shards[record.Shard.Value].ApplyLost(record);
                 description += $"; shard {record.Shard}, entries {record.Index} to {record.Last.Index}";
             }
         }
@@ -193,7 +205,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     {
         foreach ((ShardId shard, ShardRow row) in batch.Rows)
         {
-            if (shard.Value < Shards.Length) Shards[shard.Value].ApplyRow(row);
+            if (shard.Value < Shards.Length)
+                Shards[shard.Value].ApplyRow(row);
         }
     }
 
@@ -203,7 +216,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     private bool TryApply(ScannedSegment segment, BatchHeader batch)
     {
         var entries = new Queue<EntrySlot>();
-        if (!TryFindEntries(segment, batch, entries)) return false;
+        if (!TryFindEntries(segment, batch, entries))
+            return false;
         Advance(batch.SyncedTo);
         ApplyRows(batch);
         foreach (BatchRecord record in batch.Records)
@@ -216,7 +230,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
             }
 
             shard.BeginRun(record);
-            for (int count = 0; count < record.Count; count++) shard.Add(entries.Dequeue());
+            for (int count = 0; count < record.Count; count++)
+                shard.Add(entries.Dequeue());
         }
 
         return true;
@@ -229,19 +244,23 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         int at = 0;
         foreach (BatchRecord record in batch.Records)
         {
-            if (record.Shard.Value >= Shards.Length) return false;
+            if (record.Shard.Value >= Shards.Length)
+                return false;
             int end = at + record.Bytes;
             LogIndex index = record.Index;
             for (int count = 0; count < record.Count; count++, index = index.Next)
             {
-                if (!EntryHeader.TryRead(data[at..end], out EntryHeader header)) return false;
+                if (!EntryHeader.TryRead(data[at..end], out EntryHeader header))
+                    return false;
                 int size = EntryHeader.Size + header.Length;
-                if (header.Index != index || header.Shard != record.Shard || at + size > end) return false;
+                if (header.Index != index || header.Shard != record.Shard || at + size > end)
+                    return false;
                 entries.Enqueue(new EntrySlot(header.Term, size, new WalPosition(segment.Sequence, dataStart + at), null));
                 at += size;
             }
 
-            if (at != end) return false;
+            if (at != end)
+                return false;
         }
 
         return true;

@@ -28,7 +28,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     // Space kept free for sync marks at the end of a segment. It lets a release become durable when the disk is otherwise full,
     // even after a start, which writes two marks.
     private readonly long _markReserve = Math.Max(
-        4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)), segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes);
+        4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)),
+        segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes
+    );
 
     private WalPosition _end = log.End;
     private WalPosition _syncedTo = log.End;
@@ -70,7 +72,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
         // Update the row before the restart's batch is started, so that the floor is stored in the same batch.
         ref ShardRow row = ref _rows[operation.Shard.Value];
-        if (!row.Floor.IsUpToDateWith(operation.Floor)) row = row with { Floor = operation.Floor };
+        if (!row.Floor.IsUpToDateWith(operation.Floor))
+            row = row with { Floor = operation.Floor };
         _pending.Enqueue(operation);
     }
 
@@ -80,11 +83,14 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// </summary>
     public bool WriteBatch()
     {
-        if (!TakeReleases()) return false;
+        if (!TakeReleases())
+            return false;
         WalOperation first = _pending.Peek();
         int entryBytes = first.Kind == WalOperationKind.Append ? first.Entries[first.Taken].SizeBytes : 0;
-        if (!EnsureSpace(_builder.SpaceFor(entryBytes) + _markReserve)) return false;
-        if (UnsyncedSince == 0) UnsyncedSince = first.EnqueuedAt;
+        if (!EnsureSpace(_builder.SpaceFor(entryBytes) + _markReserve))
+            return false;
+        if (UnsyncedSince == 0)
+            UnsyncedSince = first.EnqueuedAt;
         Start(FreeBytes - _markReserve);
         while (TakeReleases() && AddToBatch(_pending.Peek()))
         {
@@ -102,7 +108,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         {
             for (int shard = 0; shard < _rows.Length; shard++)
             {
-                if (_rows[shard].Released.Index > _writtenReleases[shard]) return true;
+                if (_rows[shard].Released.Index > _writtenReleases[shard])
+                    return true;
             }
 
             return false;
@@ -115,7 +122,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// </summary>
     public bool WriteMark()
     {
-        if (!EnsureSpace(_builder.SpaceFor(0) + (HasUnwrittenRelease ? 0 : _markReserve))) return false;
+        if (!EnsureSpace(_builder.SpaceFor(0) + (HasUnwrittenRelease ? 0 : _markReserve)))
+            return false;
         Start(FreeBytes);
         Write();
         Sync();
@@ -131,7 +139,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     {
         for (int shard = 0; shard < _touched.Length; shard++)
         {
-            if (!_touched[shard]) continue;
+            if (!_touched[shard])
+                continue;
             _touched[shard] = false;
             listener?.Persisted(new ShardId((ushort)shard), _rows[shard].Last.Index, _rows[shard].Last.Term);
         }
@@ -142,7 +151,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// <summary>Recycles the segments that no shard needs according to the durable releases.</summary>
     public void Trim()
     {
-        if (!IsSynced) return;
+        if (!IsSynced)
+            return;
         long oldest = _end.Segment;
         for (int shard = 0; shard < _rows.Length; shard++)
         {
@@ -155,7 +165,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>Returns the time at which the oldest pending or unsynced operation was queued, or 0 if there is none.</summary>
-    public long OldestSince() => UnsyncedSince != 0 ? UnsyncedSince : _pending.TryPeek(out WalOperation? first) ? first.EnqueuedAt : 0;
+    public long OldestSince() =>
+        UnsyncedSince != 0 ? UnsyncedSince
+        : _pending.TryPeek(out WalOperation? first) ? first.EnqueuedAt
+        : 0;
 
     private long FreeBytes => _segments.Newest.Bytes - _end.Offset;
 
@@ -165,7 +178,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         long segment = 0;
         for (LogIndex index = slots.FirstIndex; slots.Holds(index); index = index.Next)
         {
-            if (slots.At(index).Position.Segment == segment) continue;
+            if (slots.At(index).Position.Segment == segment)
+                continue;
             segment = slots.At(index).Position.Segment;
             use.Wrote(segment, index);
         }
@@ -176,7 +190,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private void ApplyRelease(WalOperation operation)
     {
         ref ShardRow row = ref _rows[operation.Shard.Value];
-        if (operation.Position.Index <= row.Released.Index) return;
+        if (operation.Position.Index <= row.Released.Index)
+            return;
         row = row with { Released = operation.Position };
         NeedsMark = true;
     }
@@ -211,7 +226,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         int shard = operation.Shard.Value;
         if (operation.Kind == WalOperationKind.Restart)
         {
-            if (!_builder.TryAddRestart(operation.Shard, operation.Position)) return false;
+            if (!_builder.TryAddRestart(operation.Shard, operation.Position))
+                return false;
             _rows[shard] = (_rows[shard] with { Released = operation.Position }).EndingAt(operation.Position);
             _writtenReleases[shard] = operation.Position.Index;
             _use[shard].Clear();
@@ -236,17 +252,21 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// </summary>
     private void Supersede(int shard, LogIndex last)
     {
-        if (_durable[shard] > last.Value) Volatile.Write(ref _durable[shard], last.Value);
+        if (_durable[shard] > last.Value)
+            Volatile.Write(ref _durable[shard], last.Value);
     }
 
     private bool EnsureSpace(long bytes)
     {
-        if (FreeBytes >= bytes) return true;
+        if (FreeBytes >= bytes)
+            return true;
         Segment old = _segments.Newest;
-        if (!_segments.TryActivate(old.Sequence + 1, clock.MonotonicMicroseconds)) return false;
+        if (!_segments.TryActivate(old.Sequence + 1, clock.MonotonicMicroseconds))
+            return false;
 
         // The new segment's header records where the old one ends, which implies that the old one is fully synced.
-        if (!IsSynced) Sync(old);
+        if (!IsSynced)
+            Sync(old);
         Segment segment = _segments.Newest;
         _segmentHeader = new SegmentHeader(segment.Sequence, segment.Bytes, _end).Encode();
         _end = new WalPosition(segment.Sequence, SegmentHeader.Size);

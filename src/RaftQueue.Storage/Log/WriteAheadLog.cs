@@ -38,15 +38,24 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     private Action? _wake;
 
     private WriteAheadLog(
-        IClock clock, WalOptions options, RecoveredLog log, HardStateFile hardStates, RecoveredShard[] recovered)
+        IClock clock,
+        WalOptions options,
+        RecoveredLog log,
+        HardStateFile hardStates,
+        RecoveredShard[] recovered
+    )
     {
         _clock = clock;
         _options = options;
         _segments = log.Store;
         _hardStates = hardStates;
         _recovered = recovered;
-        _logs = [.. log.Shards.Select((shard, number) =>
-            new ShardLog(new ShardId((ushort)number), shard.Slots, log.Store, options.CacheBytesPerShard))];
+        _logs =
+        [
+            .. log.Shards.Select(
+                (shard, number) => new ShardLog(new ShardId((ushort)number), shard.Slots, log.Store, options.CacheBytesPerShard)
+            ),
+        ];
         _writer = new WalWriter(clock, log, _logs, options.SegmentBytes);
         _writer.Trim();
         Preparation = new SegmentPreparation(_segments, clock, () => _wake?.Invoke());
@@ -74,9 +83,10 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// Returns the segment path, offset and size of an entry, or null if the log does not contain it. The path is null until the
     /// entry is written. Thread-safe.
     /// </summary>
-    internal (string? Path, int Offset, int Bytes)? LocationOf(ShardId shard, LogIndex index) => _logs[shard.Value].SlotAt(index) is not { } slot
-        ? null
-        : (slot.Position.Segment == 0 ? null : _segments.PathOf(slot.Position.Segment), slot.Position.Offset, slot.Bytes);
+    internal (string? Path, int Offset, int Bytes)? LocationOf(ShardId shard, LogIndex index) =>
+        _logs[shard.Value].SlotAt(index) is not { } slot
+            ? null
+            : (slot.Position.Segment == 0 ? null : _segments.PathOf(slot.Position.Segment), slot.Position.Offset, slot.Bytes);
 
     /// <summary>
     /// Gets the time at which the oldest operation that is not yet durable was queued, in monotonic microseconds, or 0 if there
@@ -87,7 +97,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         get
         {
             long running = Interlocked.Read(ref _runningSince);
-            if (running != 0) return running;
+            if (running != 0)
+                return running;
             lock (_queueGate)
             {
                 return _queued.Count > 0 ? _queued[0].EnqueuedAt : Interlocked.Read(ref _runningSince);
@@ -103,22 +114,31 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// <exception cref="DiskException">A disk operation failed.</exception>
     public static WriteAheadLog Open(IDisk disk, IClock clock, string directory, WalOptions options)
     {
-        Invariant.That(options is { Shards: >= 1 and <= ushort.MaxValue, ReserveSegments: >= 1 }, "a log has a valid shard count and at least one reserve segment");
         Invariant.That(
-            options.SegmentBytes % WalFormat.BlockBytes == 0 && options.SegmentBytes is >= WalFormat.MinSegmentBytes and <= 1 << 30,
-            "the segment size is a multiple of the block size, and its offsets fit in 32 bits");
+            options is { Shards: >= 1 and <= ushort.MaxValue, ReserveSegments: >= 1 },
+            "a log has a valid shard count and at least one reserve segment"
+        );
+        Invariant.That(
+            options.SegmentBytes % WalFormat.BlockBytes == 0
+                && options.SegmentBytes is >= WalFormat.MinSegmentBytes and <= 1 << 30,
+            "the segment size is a multiple of the block size, and its offsets fit in 32 bits"
+        );
         RecoveredLog? log = null;
         HardStateFile? hardStates = null;
         try
         {
             disk.CreateDirectory(directory);
             string walDirectory = WalFormat.WalDirectory(directory);
-            bool isNew = !NodeIdentityFile.Exists(disk, directory)
+            bool isNew =
+                !NodeIdentityFile.Exists(disk, directory)
                 && !disk.ListFiles(walDirectory).Any(name => SegmentHeader.SequenceOf(name) is not null);
             hardStates = HardStateFile.Open(disk, directory, options.Shards, isNew);
             log = Recovery.Run(disk, clock, walDirectory, options);
             hardStates.CompleteRecovery(log.WasEmpty);
-            RecoveredShard[] recovered = [.. Enumerable.Range(0, options.Shards).Select(shard => Describe(log, hardStates, shard))];
+            RecoveredShard[] recovered =
+            [
+                .. Enumerable.Range(0, options.Shards).Select(shard => Describe(log, hardStates, shard)),
+            ];
             return new WriteAheadLog(clock, options, log, hardStates, recovered);
         }
         catch
@@ -160,7 +180,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// </summary>
     public void Append(ShardId shard, IReadOnlyList<LogEntry> entries)
     {
-        if (entries.Count == 0) return;
+        if (entries.Count == 0)
+            return;
         var copy = new LogEntry[entries.Count];
         for (int index = 0; index < copy.Length; index++)
         {
@@ -172,7 +193,9 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         }
 
         LogPosition before = _logs[shard.Value].Append(copy);
-        Enqueue(new WalOperation(WalOperationKind.Append, shard, _clock.MonotonicMicroseconds) { Entries = copy, Position = before });
+        Enqueue(
+            new WalOperation(WalOperationKind.Append, shard, _clock.MonotonicMicroseconds) { Entries = copy, Position = before }
+        );
     }
 
     /// <summary>Queues a hard state. It is written and synced to both copies, and then reported in call order.</summary>
@@ -185,7 +208,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// </summary>
     public void Release(ShardId shard, LogIndex upTo)
     {
-        if (_logs[shard.Value].Release(upTo) is not { } released) return;
+        if (_logs[shard.Value].Release(upTo) is not { } released)
+            return;
         Enqueue(new WalOperation(WalOperationKind.Release, shard, _clock.MonotonicMicroseconds) { Position = released });
     }
 
@@ -207,11 +231,13 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
             return;
         }
 
-        Enqueue(new WalOperation(WalOperationKind.Restart, shard, _clock.MonotonicMicroseconds)
-        {
-            Position = position,
-            Floor = floor is { } end ? new LogPosition(end.Term, end.Index) : default,
-        });
+        Enqueue(
+            new WalOperation(WalOperationKind.Restart, shard, _clock.MonotonicMicroseconds)
+            {
+                Position = position,
+                Floor = floor is { } end ? new LogPosition(end.Term, end.Index) : default,
+            }
+        );
     }
 
     public long RunOnce()
@@ -235,7 +261,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         ReplayedShard shard = log.Shards[number];
         HardState? state = hardStates.Get(new ShardId((ushort)number));
         var report = new List<string>();
-        if (hardStates.Corruption is { } corruption) report.Add(corruption);
+        if (hardStates.Corruption is { } corruption)
+            report.Add(corruption);
         report.AddRange(log.Corruptions.Select(found => found.ToString()));
         if (shard.IsCorrupt)
         {
@@ -245,7 +272,13 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         (Term, LogIndex)? floor = shard.Floor.IsZero ? null : (shard.Floor.Term, shard.Floor.Index);
         LogPosition last = shard.Slots.Last;
         return new RecoveredShard(
-            state, floor, shard.Slots.FirstIndex, last.Index, last.Term, report.Count == 0 ? null : string.Join("; ", report));
+            state,
+            floor,
+            shard.Slots.FirstIndex,
+            last.Index,
+            last.Term,
+            report.Count == 0 ? null : string.Join("; ", report)
+        );
     }
 
     private void Enqueue(WalOperation operation)
@@ -265,7 +298,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         bool wrote = _writer.WriteBatch();
         if (wrote)
         {
-            if (_options.SyncBeforeReply) _writer.Sync();
+            if (_options.SyncBeforeReply)
+                _writer.Sync();
             _writer.ReportPersisted(_listener);
         }
 
@@ -275,9 +309,12 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         // If there is no segment for the pending operations, a mark that records the latest releases may free one.
         bool again = wrote || (_writer.HasPending && _writer.HasUnwrittenRelease && _writer.WriteMark());
         _writer.Trim();
-        if (_writer.HasPending) next = again ? now : now + FullRetryMicroseconds;
-        else if (HasQueued()) next = now;
-        else if (_writer.IsSynced && _writer.NeedsMark) next = MarkWhenDue(now);
+        if (_writer.HasPending)
+            next = again ? now : now + FullRetryMicroseconds;
+        else if (HasQueued())
+            next = now;
+        else if (_writer.IsSynced && _writer.NeedsMark)
+            next = MarkWhenDue(now);
         Interlocked.Exchange(ref _runningSince, _writer.OldestSince());
         ReportFull();
         return next;
@@ -295,9 +332,11 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     {
         lock (_queueGate)
         {
-            if (_queued.Count == 0) return;
+            if (_queued.Count == 0)
+                return;
             (_queued, _taken) = (_taken, _queued);
-            if (Interlocked.Read(ref _runningSince) == 0) Interlocked.Exchange(ref _runningSince, _taken[0].EnqueuedAt);
+            if (Interlocked.Read(ref _runningSince) == 0)
+                Interlocked.Exchange(ref _runningSince, _taken[0].EnqueuedAt);
         }
 
         foreach (WalOperation operation in _taken)
@@ -321,7 +360,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// </summary>
     private void SaveHardStates()
     {
-        if (_hardStateOperations.Count == 0) return;
+        if (_hardStateOperations.Count == 0)
+            return;
         foreach (WalOperation operation in _hardStateOperations)
         {
             _hardStates.Set(operation.Shard, operation.HardState);
@@ -339,7 +379,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     private long SyncWhenDue(long now)
     {
         long syncAt = _writer.UnsyncedSince + MemorySyncMicroseconds;
-        if (now < syncAt) return syncAt;
+        if (now < syncAt)
+            return syncAt;
         _writer.Sync();
         return ILoopBody.Never;
     }
@@ -347,8 +388,10 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     private long MarkWhenDue(long now)
     {
         long markAt = _writer.LastBatchAt + (SyncMarkIdleMs * 1000);
-        if (now < markAt) return markAt;
-        if (!_writer.WriteMark()) return now + FullRetryMicroseconds;
+        if (now < markAt)
+            return markAt;
+        if (!_writer.WriteMark())
+            return now + FullRetryMicroseconds;
         _writer.Trim();
         return ILoopBody.Never;
     }
@@ -356,7 +399,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     private void ReportFull()
     {
         bool full = IsFull;
-        if (full == _reportedFull || _listener is null) return;
+        if (full == _reportedFull || _listener is null)
+            return;
         _reportedFull = full;
         _listener.DiskFullChanged(full);
     }

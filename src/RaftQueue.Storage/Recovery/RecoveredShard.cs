@@ -19,4 +19,5 @@ public sealed record RecoveredShard(
     LogIndex FirstIndex,
     LogIndex LastIndex,
     Term LastTerm,
-    string? CorruptionReport);
+    string? CorruptionReport
+);

@@ -17,7 +17,10 @@ internal static class Recovery
     {
         disk.CreateDirectory(walDirectory);
         using WalScan scan = WalScan.Run(disk, walDirectory, options.Shards);
-        if (scan.Truncation is { } cut) throw new StorageCorruptedException($"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one");
+        if (scan.Truncation is { } cut)
+            throw new StorageCorruptedException(
+                $"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one"
+            );
         var store = new SegmentStore(disk, walDirectory, options);
         try
         {
@@ -51,7 +54,8 @@ internal static class Recovery
     /// </summary>
     private static void SyncNewestHeader(WalScan scan)
     {
-        if (scan.Chain.Count == 0 || scan.Chain[^1] is not { Header: { } header } newest) return;
+        if (scan.Chain.Count == 0 || scan.Chain[^1] is not { Header: { } header } newest)
+            return;
         newest.File.WriteAt(0, header.Encode());
         newest.File.DataSync();
     }
@@ -79,7 +83,8 @@ internal static class Recovery
         fresh.File.DataSync();
         WalPosition end = WriteMark(fresh, scan.Shards, at, at);
         fresh.File.DataSync();
-        if (replaces) store.DiscardReplaced(old!.Sequence);
+        if (replaces)
+            store.DiscardReplaced(old!.Sequence);
         return end;
     }
 
@@ -106,12 +111,19 @@ internal static class Recovery
     {
         long markBytes = WalFormat.RoundUp(BatchHeader.SizeOf(options.Shards, 0));
         long needed = SegmentHeader.Size + tailBytes + (2 * markBytes);
-        if (needed <= fresh.Bytes) return fresh;
+        if (needed <= fresh.Bytes)
+            return fresh;
         fresh.File.Allocate(needed);
         return store.ReplaceNewest(new Segment(fresh.Sequence, fresh.Path, fresh.File, needed));
     }
 
-    private static WalPosition CopyBatches(WalScan scan, SegmentReader from, WalPosition copyFrom, Segment fresh, WalPosition previous)
+    private static WalPosition CopyBatches(
+        WalScan scan,
+        SegmentReader from,
+        WalPosition copyFrom,
+        Segment fresh,
+        WalPosition previous
+    )
     {
         var moved = new Stack<(WalPosition From, WalPosition To)>();
         WalPosition at = new(fresh.Sequence, SegmentHeader.Size);
@@ -139,7 +151,14 @@ internal static class Recovery
         reader.Get(batch.Position.Offset, used).CopyTo(bytes);
         uint dataCrc = Crc32C.Append(BatchHeader.StartDataCrc(at), bytes.AsSpan(batch.HeaderBytes, batch.DataBytes));
         BatchHeader.Seal(
-            bytes.AsSpan(0, batch.HeaderBytes), at, syncedTo, batch.Rows.Length, batch.Records.Length, batch.DataBytes, dataCrc);
+            bytes.AsSpan(0, batch.HeaderBytes),
+            at,
+            syncedTo,
+            batch.Rows.Length,
+            batch.Records.Length,
+            batch.DataBytes,
+            dataCrc
+        );
         fresh.File.WriteAt(at.Offset, bytes);
         return at with { Offset = at.Offset + bytes.Length };
     }

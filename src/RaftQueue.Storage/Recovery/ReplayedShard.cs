@@ -87,14 +87,17 @@ internal sealed class ReplayedShard
         if (!complete)
         {
             IsCorrupt = true;
-            if (Recorded.Last.IsUpToDateWith(Floor)) Floor = Recorded.Last;
+            if (Recorded.Last.IsUpToDateWith(Floor))
+                Floor = Recorded.Last;
             _islands.Add(Slots);
             int best = _islands.FindLastIndex(island => island.Contains(released));
             Slots = best >= 0 ? _islands[best] : new EntrySlots();
-            if (best < 0) Slots.Reset(released);
+            if (best < 0)
+                Slots.Reset(released);
         }
 
-        if (released.Index > Slots.Base.Index) Slots.RemoveThrough(released.Index);
+        if (released.Index > Slots.Base.Index)
+            Slots.RemoveThrough(released.Index);
         _islands.Clear();
         _relocateNext = Slots.Last.Index;
     }
@@ -108,7 +111,8 @@ internal sealed class ReplayedShard
         for (; Slots.Holds(_relocateNext); _relocateNext = _relocateNext.Previous)
         {
             ref EntrySlot slot = ref Slots.At(_relocateNext);
-            if (slot.Position < from) break;
+            if (slot.Position < from)
+                break;
             slot.Position = to with { Offset = slot.Position.Offset - from.Offset + to.Offset };
         }
     }

@@ -33,6 +33,5 @@ internal readonly record struct ShardRow(LogPosition Released, LogPosition Last,
     /// <summary>
     /// Returns the row for a log that now ends at <paramref name="last"/>. The floor is cleared if the log has reached it.
     /// </summary>
-    public ShardRow EndingAt(LogPosition last) =>
-        this with { Last = last, Floor = last.IsUpToDateWith(Floor) ? default : Floor };
+    public ShardRow EndingAt(LogPosition last) => this with { Last = last, Floor = last.IsUpToDateWith(Floor) ? default : Floor };
 }

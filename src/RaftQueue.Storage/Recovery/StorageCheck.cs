@@ -41,14 +41,23 @@ public static class StorageCheck
         return new CheckReport(problems, notes, logs);
     }
 
-    private static int CheckIdentity(IDisk disk, string directory, List<string> problems, List<string> notes, Action<string> progress)
+    private static int CheckIdentity(
+        IDisk disk,
+        string directory,
+        List<string> problems,
+        List<string> notes,
+        Action<string> progress
+    )
     {
         progress(Path.Combine(directory, "identity"));
         try
         {
             if (NodeIdentityFile.Read(disk, directory, problems) is { } identity)
             {
-                notes.Add($"node {identity.NodeId} of '{identity.ClusterId}', incarnation {identity.Incarnation}, {identity.BootCounter} starts");
+                notes.Add(
+                    $"node {identity.NodeId} of '{identity.ClusterId}', incarnation {identity.Incarnation}, "
+                        + $"{identity.BootCounter} starts"
+                );
                 return identity.Shards;
             }
 
@@ -63,12 +72,21 @@ public static class StorageCheck
     }
 
     private static void CheckLog(
-        IDisk disk, string directory, int shards, List<string> problems, List<string> notes, List<CheckedLog> logs, Action<string> progress)
+        IDisk disk,
+        string directory,
+        int shards,
+        List<string> problems,
+        List<string> notes,
+        List<CheckedLog> logs,
+        Action<string> progress
+    )
     {
         using WalScan scan = WalScan.Run(disk, WalFormat.WalDirectory(directory), shards, progress);
-        if (scan.Chain.Count == 0) problems.Add($"'{WalFormat.WalDirectory(directory)}' contains no log segments");
+        if (scan.Chain.Count == 0)
+            problems.Add($"'{WalFormat.WalDirectory(directory)}' contains no log segments");
         problems.AddRange(scan.Corruptions.Select(corruption => corruption.ToString()));
-        if (scan.Truncation is { } cut) problems.Add(cut);
+        if (scan.Truncation is { } cut)
+            problems.Add(cut);
         var files = scan.Chain.ToDictionary(segment => segment.Sequence);
         for (int number = 0; number < shards; number++)
         {
@@ -89,7 +107,11 @@ public static class StorageCheck
     /// Verifies each entry's own checksum and parses its frames. The scan has already verified the batch checksums.
     /// </summary>
     private static void CheckEntries(
-        ShardId shard, EntrySlots slots, Dictionary<long, ScannedSegment> files, List<string> problems)
+        ShardId shard,
+        EntrySlots slots,
+        Dictionary<long, ScannedSegment> files,
+        List<string> problems
+    )
     {
         for (LogIndex index = slots.FirstIndex; slots.Holds(index); index = index.Next)
         {

@@ -25,21 +25,28 @@ internal static class ControlMessageCodec
 {
     private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    private static readonly MessagePackSerializerOptions s_options = MessagePackSerializerOptions.Standard
-        .WithSecurity(MessagePackSecurity.UntrustedData)
-        .WithResolver(CompositeResolver.Create(
-            [
-                new TextFormatter(),
-                new Converter<NodeId, int>(id => id.Value, value => new NodeId(value)),
-                new Converter<Incarnation, ulong>(incarnation => incarnation.Value, value => new Incarnation(value)),
-                new Converter<ShardId, ushort>(shard => shard.Value, value => new ShardId(value)),
-                new Converter<LogIndex, long>(index => index.Value, value => new LogIndex(value)),
-                new Converter<PageName, (int, uint, ulong)>(
-                    name => (name.Level, name.Number, name.Hash), value => new PageName(value.Item1, value.Item2, value.Item3)),
-                new Converter<IReadOnlyList<bool>, byte[]>(
-                    flags => [.. flags.Select(flag => flag ? (byte)1 : (byte)0)], bytes => Array.ConvertAll(bytes, value => value == 1)),
-            ],
-            [StandardResolverAllowPrivate.Instance]));
+    private static readonly MessagePackSerializerOptions s_options = MessagePackSerializerOptions
+        .Standard.WithSecurity(MessagePackSecurity.UntrustedData)
+        .WithResolver(
+            CompositeResolver.Create(
+                [
+                    new TextFormatter(),
+                    new Converter<NodeId, int>(id => id.Value, value => new NodeId(value)),
+                    new Converter<Incarnation, ulong>(incarnation => incarnation.Value, value => new Incarnation(value)),
+                    new Converter<ShardId, ushort>(shard => shard.Value, value => new ShardId(value)),
+                    new Converter<LogIndex, long>(index => index.Value, value => new LogIndex(value)),
+                    new Converter<PageName, (int, uint, ulong)>(
+                        name => (name.Level, name.Number, name.Hash),
+                        value => new PageName(value.Item1, value.Item2, value.Item3)
+                    ),
+                    new Converter<IReadOnlyList<bool>, byte[]>(
+                        flags => [.. flags.Select(flag => flag ? (byte)1 : (byte)0)],
+                        bytes => Array.ConvertAll(bytes, value => value == 1)
+                    ),
+                ],
+                [StandardResolverAllowPrivate.Instance]
+            )
+        );
 
     public static void Encode<T>(T message, IBufferWriter<byte> output)
         where T : IControlMessage => MessagePackSerializer.Serialize(output, message, s_options);
@@ -54,7 +61,8 @@ internal static class ControlMessageCodec
         message = null;
         try
         {
-            if (!new MessagePackReader(bytes).TryReadArrayHeader(out int fields) || fields < Fields<T>.Count) return false;
+            if (!new MessagePackReader(bytes).TryReadArrayHeader(out int fields) || fields < Fields<T>.Count)
+                return false;
             message = MessagePackSerializer.Deserialize<T>(bytes, s_options, out int read);
             return message is not null && read == bytes.Length && message.IsValid();
         }
@@ -66,7 +74,9 @@ internal static class ControlMessageCodec
 
     private static class Fields<T>
     {
-        public static readonly int Count = typeof(T).GetProperties().Count(property => property.IsDefined(typeof(KeyAttribute), inherit: false));
+        public static readonly int Count = typeof(T)
+            .GetProperties()
+            .Count(property => property.IsDefined(typeof(KeyAttribute), inherit: false));
     }
 
     private sealed class Converter<T, TWire>(Func<T, TWire> write, Func<TWire, T> read) : IMessagePackFormatter<T>
@@ -81,14 +91,16 @@ internal static class ControlMessageCodec
     /// <summary>Strings from peers may be logged, so they must be bounded, valid UTF-8, and free of control characters.</summary>
     private sealed class TextFormatter : IMessagePackFormatter<string>
     {
-        public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options) => writer.Write(value);
+        public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options) =>
+            writer.Write(value);
 
         public string Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
         {
             if (reader.ReadStringSequence() is { Length: <= Handshake.MaxTextBytes } utf8)
             {
                 string text = s_utf8.GetString(utf8);
-                if (!text.Any(char.IsControl)) return text;
+                if (!text.Any(char.IsControl))
+                    return text;
             }
 
             throw new MessagePackSerializationException("the string is too long or contains control characters");

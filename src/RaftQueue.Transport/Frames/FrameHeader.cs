@@ -9,7 +9,13 @@ namespace RaftQueue.Transport;
 /// bytes and the payload.
 /// </summary>
 public readonly record struct FrameHeader(
-    FrameKind Kind, FrameFlags Flags, ShardId Shard, int Length, Incarnation Sender, Incarnation Target)
+    FrameKind Kind,
+    FrameFlags Flags,
+    ShardId Shard,
+    int Length,
+    Incarnation Sender,
+    Incarnation Target
+)
 {
     /// <summary>The size of the header in bytes.</summary>
     public const int Size = 32;
@@ -54,19 +60,25 @@ public readonly record struct FrameHeader(
     public static bool TryRead(ReadOnlySpan<byte> data, out FrameHeader header)
     {
         header = default;
-        if (data.Length < Size || BinaryPrimitives.ReadUInt16LittleEndian(data) != Magic) return false;
+        if (data.Length < Size || BinaryPrimitives.ReadUInt16LittleEndian(data) != Magic)
+            return false;
         var kind = (FrameKind)data[2];
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(data[8..]);
-        bool isValid = Enum.IsDefined(kind) && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
-            && BinaryPrimitives.ReadUInt16LittleEndian(data[6..]) == 0 && length <= MaxPayloadBytes;
-        if (!isValid) return false;
+        bool isValid =
+            Enum.IsDefined(kind)
+            && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
+            && BinaryPrimitives.ReadUInt16LittleEndian(data[6..]) == 0
+            && length <= MaxPayloadBytes;
+        if (!isValid)
+            return false;
         header = new FrameHeader(
             kind,
             (FrameFlags)data[3],
             new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(data[4..])),
             (int)length,
             new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(data[12..])),
-            new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(data[20..])));
+            new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(data[20..]))
+        );
         return true;
     }
 

@@ -47,7 +47,8 @@ public sealed class FrameParser : IDisposable
     /// </summary>
     public Memory<byte> NextBuffer()
     {
-        if (_payload is not null) return _payload.AsMemory(_filled);
+        if (_payload is not null)
+            return _payload.AsMemory(_filled);
         if (_start > 0)
         {
             _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
@@ -61,9 +62,14 @@ public sealed class FrameParser : IDisposable
     /// <summary>Reports that <paramref name="count"/> bytes were written to <see cref="NextBuffer"/>.</summary>
     public void Advance(int count)
     {
-        if (_payload is not null) _filled += count;
-        else _end += count;
-        Invariant.That(_end <= _buffer.Length && (_payload is null || _filled <= _payload.Length), "a read does not exceed the buffer");
+        if (_payload is not null)
+            _filled += count;
+        else
+            _end += count;
+        Invariant.That(
+            _end <= _buffer.Length && (_payload is null || _filled <= _payload.Length),
+            "a read does not exceed the buffer"
+        );
     }
 
     /// <summary>Takes the next frame. The caller owns the <paramref name="payload"/> array.</summary>
@@ -71,9 +77,12 @@ public sealed class FrameParser : IDisposable
     {
         header = default;
         payload = [];
-        if (Corruption is not null) return ParseResult.Corrupt;
-        if (_payload is null && !TryStart()) return Corruption is null ? ParseResult.NeedsMore : ParseResult.Corrupt;
-        if (_filled < _payload!.Length) return ParseResult.NeedsMore;
+        if (Corruption is not null)
+            return ParseResult.Corrupt;
+        if (_payload is null && !TryStart())
+            return Corruption is null ? ParseResult.NeedsMore : ParseResult.Corrupt;
+        if (_filled < _payload!.Length)
+            return ParseResult.NeedsMore;
         if (!FrameHeader.IsChecksumValid(_headerBytes, _payload))
         {
             Corruption = "frame checksum mismatch";
@@ -99,13 +108,15 @@ public sealed class FrameParser : IDisposable
         _buffer = [];
         _start = _end = 0;
         Corruption ??= "closed";
-        if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
+        if (buffer.Length > 0)
+            ArrayPool<byte>.Shared.Return(buffer);
     }
 
     private bool TryStart()
     {
         ReadOnlySpan<byte> bytes = _buffer.AsSpan(_start, _end - _start);
-        if (bytes.Length < FrameHeader.Size) return false;
+        if (bytes.Length < FrameHeader.Size)
+            return false;
         if (!FrameHeader.TryRead(bytes, out _header))
         {
             Corruption = "invalid frame header";
@@ -130,7 +141,8 @@ public sealed class FrameParser : IDisposable
     {
         byte[]? spare = _spare;
         _spare = null;
-        if (spare?.Length == length) return spare;
+        if (spare?.Length == length)
+            return spare;
         return length == 0 ? [] : GC.AllocateUninitializedArray<byte>(length);
     }
 }

@@ -33,7 +33,8 @@ internal sealed class LongMessage(FrameHeader header, byte[] start, ReadOnlyMemo
             _written += payload.Length;
         }
 
-        if (!IsComplete) flags |= FrameFlags.MoreFollows;
+        if (!IsComplete)
+            flags |= FrameFlags.MoreFollows;
         (header with { Flags = flags, Length = size }).Seal(frame);
     }
 }

@@ -31,7 +31,8 @@ public static class MessageCodec
     public static long EncodedBytes(Message message)
     {
         long bytes = FixedBytes;
-        for (int i = 0; i < message.Entries.Count; i++) bytes += message.Entries[i].SizeBytes;
+        for (int i = 0; i < message.Entries.Count; i++)
+            bytes += message.Entries[i].SizeBytes;
         return bytes;
     }
 
@@ -47,7 +48,8 @@ public static class MessageCodec
         {
             Message message = messages[i];
             WriteFixed(message, output);
-            for (int entry = 0; entry < message.Entries.Count; entry++) output.Write(message.Entries[entry].Bytes.Span);
+            for (int entry = 0; entry < message.Entries.Count; entry++)
+                output.Write(message.Entries[entry].Bytes.Span);
         }
     }
 
@@ -70,16 +72,21 @@ public static class MessageCodec
     /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> payload, List<Message> into)
     {
-        if (payload.Length < PrefixBytes) return false;
+        if (payload.Length < PrefixBytes)
+            return false;
         ReadOnlySpan<byte> prefix = payload.Span;
-        if (BinaryPrimitives.ReadUInt16LittleEndian(prefix) != Format) return false;
+        if (BinaryPrimitives.ReadUInt16LittleEndian(prefix) != Format)
+            return false;
         int count = BinaryPrimitives.ReadUInt16LittleEndian(prefix[2..]);
         ReadOnlyMemory<byte> rest = payload[PrefixBytes..];
-        if ((long)count * FixedBytes > rest.Length) return false;
+        if ((long)count * FixedBytes > rest.Length)
+            return false;
         int before = into.Count;
         bool isValid = true;
-        for (int i = 0; i < count && isValid; i++) isValid = TryDecodeOne(ref rest, into);
-        if (isValid && rest.IsEmpty) return true;
+        for (int i = 0; i < count && isValid; i++)
+            isValid = TryDecodeOne(ref rest, into);
+        if (isValid && rest.IsEmpty)
+            return true;
         into.RemoveRange(before, into.Count - before);
         return false;
     }
@@ -105,7 +112,10 @@ public static class MessageCodec
         BinaryPrimitives.WriteInt64LittleEndian(span[24..], message.Index.Value);
         BinaryPrimitives.WriteInt64LittleEndian(span[32..], message.LogTerm.Value);
         BinaryPrimitives.WriteInt64LittleEndian(span[40..], message.Commit.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(span[48..], message.Kind == MessageKind.HeartbeatReply ? (message.ApplyStuckMs + 1) ?? 0 : message.HintIndex.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(
+            span[48..],
+            message.Kind == MessageKind.HeartbeatReply ? (message.ApplyStuckMs + 1) ?? 0 : message.HintIndex.Value
+        );
         BinaryPrimitives.WriteInt64LittleEndian(span[56..], message.HintTerm.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(span[64..], message.Context);
         BinaryPrimitives.WriteInt64LittleEndian(span[72..], message.WallUnixMs);
@@ -114,65 +124,83 @@ public static class MessageCodec
 
     private static bool TryDecodeOne(ref ReadOnlyMemory<byte> rest, List<Message> into)
     {
-        if (rest.Length < FixedBytes) return false;
+        if (rest.Length < FixedBytes)
+            return false;
         ReadOnlySpan<byte> span = rest.Span;
         var kind = (MessageKind)span[0];
         int entryCount = BinaryPrimitives.ReadInt32LittleEndian(span[12..]);
-        if (!IsValid(span, kind, entryCount)) return false;
+        if (!IsValid(span, kind, entryCount))
+            return false;
         var shard = new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(span[2..]));
         var index = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[24..]));
         long hint = BinaryPrimitives.ReadInt64LittleEndian(span[48..]);
         bool reportsApply = kind == MessageKind.HeartbeatReply;
         rest = rest[FixedBytes..];
-        if (!TryDecodeEntries(ref rest, shard, index, entryCount, out IReadOnlyList<LogEntry> entries)) return false;
-        into.Add(new Message
-        {
-            Kind = kind,
-            Shard = shard,
-            From = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(span[4..])),
-            To = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(span[8..])),
-            Term = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[16..])),
-            Index = index,
-            LogTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[32..])),
-            Commit = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[40..])),
-            Reject = (span[1] & RejectFlag) != 0,
-            HintIndex = reportsApply ? LogIndex.Zero : new LogIndex(hint),
-            ApplyStuckMs = reportsApply && hint > 0 ? hint - 1 : null,
-            HintTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[56..])),
-            Force = (span[1] & ForceFlag) != 0,
-            Unfit = (span[1] & UnfitFlag) != 0,
-            Context = BinaryPrimitives.ReadUInt64LittleEndian(span[64..]),
-            WallUnixMs = BinaryPrimitives.ReadInt64LittleEndian(span[72..]),
-            Entries = entries,
-        });
+        if (!TryDecodeEntries(ref rest, shard, index, entryCount, out IReadOnlyList<LogEntry> entries))
+            return false;
+        into.Add(
+            new Message
+            {
+                Kind = kind,
+                Shard = shard,
+                From = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(span[4..])),
+                To = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(span[8..])),
+                Term = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[16..])),
+                Index = index,
+                LogTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[32..])),
+                Commit = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[40..])),
+                Reject = (span[1] & RejectFlag) != 0,
+                HintIndex = reportsApply ? LogIndex.Zero : new LogIndex(hint),
+                ApplyStuckMs = reportsApply && hint > 0 ? hint - 1 : null,
+                HintTerm = new Term(BinaryPrimitives.ReadInt64LittleEndian(span[56..])),
+                Force = (span[1] & ForceFlag) != 0,
+                Unfit = (span[1] & UnfitFlag) != 0,
+                Context = BinaryPrimitives.ReadUInt64LittleEndian(span[64..]),
+                WallUnixMs = BinaryPrimitives.ReadInt64LittleEndian(span[72..]),
+                Entries = entries,
+            }
+        );
         return true;
     }
 
     private static bool IsValid(ReadOnlySpan<byte> span, MessageKind kind, int entryCount)
     {
-        if (kind is < MessageKind.PreVote or > MessageKind.CheckpointOffer || span[1] > (RejectFlag | ForceFlag | UnfitFlag)) return false;
-        if (BinaryPrimitives.ReadInt32LittleEndian(span[4..]) <= 0 || BinaryPrimitives.ReadInt32LittleEndian(span[8..]) <= 0) return false;
+        if (kind is < MessageKind.PreVote or > MessageKind.CheckpointOffer || span[1] > (RejectFlag | ForceFlag | UnfitFlag))
+            return false;
+        if (BinaryPrimitives.ReadInt32LittleEndian(span[4..]) <= 0 || BinaryPrimitives.ReadInt32LittleEndian(span[8..]) <= 0)
+            return false;
         for (int at = 16; at < 64; at += sizeof(long))
         {
-            if (BinaryPrimitives.ReadInt64LittleEndian(span[at..]) < 0) return false;
+            if (BinaryPrimitives.ReadInt64LittleEndian(span[at..]) < 0)
+                return false;
         }
 
         return entryCount == 0 || (entryCount > 0 && kind == MessageKind.Append);
     }
 
     private static bool TryDecodeEntries(
-        ref ReadOnlyMemory<byte> rest, ShardId shard, LogIndex previous, int count, out IReadOnlyList<LogEntry> entries)
+        ref ReadOnlyMemory<byte> rest,
+        ShardId shard,
+        LogIndex previous,
+        int count,
+        out IReadOnlyList<LogEntry> entries
+    )
     {
         entries = [];
-        if (count == 0) return true;
-        if ((long)count * EntryHeader.Size > rest.Length) return false;
+        if (count == 0)
+            return true;
+        if ((long)count * EntryHeader.Size > rest.Length)
+            return false;
         var read = new LogEntry[count];
         for (int i = 0; i < count; i++)
         {
-            if (!EntryHeader.TryRead(rest.Span, out EntryHeader header) || header.Length > rest.Length - EntryHeader.Size) return false;
+            if (!EntryHeader.TryRead(rest.Span, out EntryHeader header) || header.Length > rest.Length - EntryHeader.Size)
+                return false;
             int size = EntryHeader.Size + header.Length;
-            if (header.Shard != shard || header.Index != previous + 1 + i) return false;
-            if (!LogEntry.TryParse(rest[..size], out LogEntry? entry)) return false;
+            if (header.Shard != shard || header.Index != previous + 1 + i)
+                return false;
+            if (!LogEntry.TryParse(rest[..size], out LogEntry? entry))
+                return false;
             read[i] = entry;
             rest = rest[size..];
         }

@@ -31,22 +31,28 @@ public sealed class MessageJoiner
     {
         message = null;
         bool more = (header.Flags & FrameFlags.MoreFollows) != FrameFlags.None;
-        if ((header.Flags & FrameFlags.Continues) != FrameFlags.None) return TryContinue(header, payload, more, out message);
-        if (_message is not null) return false;
-        if (more) return TryStart(header, payload);
+        if ((header.Flags & FrameFlags.Continues) != FrameFlags.None)
+            return TryContinue(header, payload, more, out message);
+        if (_message is not null)
+            return false;
+        if (more)
+            return TryStart(header, payload);
         message = payload;
         return true;
     }
 
     /// <summary>Returns whether the frame is a complete message rather than a fragment.</summary>
-    public static bool IsUnfragmented(in FrameHeader header) => (header.Flags & (FrameFlags.MoreFollows | FrameFlags.Continues)) == FrameFlags.None;
+    public static bool IsUnfragmented(in FrameHeader header) =>
+        (header.Flags & (FrameFlags.MoreFollows | FrameFlags.Continues)) == FrameFlags.None;
 
     private bool TryStart(in FrameHeader header, byte[] payload)
     {
-        if (payload.Length <= LengthPrefix) return false;
+        if (payload.Length <= LengthPrefix)
+            return false;
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(payload);
         int first = payload.Length - LengthPrefix;
-        if (length > FrameHeader.MaxMessageBytes || length <= first) return false;
+        if (length > FrameHeader.MaxMessageBytes || length <= first)
+            return false;
         _message = GC.AllocateUninitializedArray<byte>(Headroom + (int)length);
         payload.AsSpan(LengthPrefix).CopyTo(_message.AsSpan(Headroom));
         _filled = Headroom + first;
@@ -58,12 +64,16 @@ public sealed class MessageJoiner
     private bool TryContinue(in FrameHeader header, byte[] payload, bool more, out ReadOnlyMemory<byte>? message)
     {
         message = null;
-        if (_message is null || header.Kind != _kind || header.Shard != _shard) return false;
-        if (payload.Length == 0 || payload.Length > _message.Length - _filled) return false;
+        if (_message is null || header.Kind != _kind || header.Shard != _shard)
+            return false;
+        if (payload.Length == 0 || payload.Length > _message.Length - _filled)
+            return false;
         payload.CopyTo(_message.AsSpan(_filled));
         _filled += payload.Length;
-        if (more != _filled < _message.Length) return false;
-        if (more) return true;
+        if (more != _filled < _message.Length)
+            return false;
+        if (more)
+            return true;
         message = _message.AsMemory(Headroom);
         _message = null;
         return true;

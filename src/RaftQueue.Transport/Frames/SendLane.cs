@@ -36,9 +36,11 @@ internal sealed class SendLane(long maxBytes)
     /// <summary>Dequeues the next chunk, or returns null if a long message is next.</summary>
     public SendChunk? TakeChunk()
     {
-        if (_waiting.Peek().Chunk is not { } chunk) return null;
+        if (_waiting.Peek().Chunk is not { } chunk)
+            return null;
         _waiting.Dequeue();
-        if (chunk == Tail) Tail = null;
+        if (chunk == Tail)
+            Tail = null;
         return chunk;
     }
 
@@ -47,14 +49,16 @@ internal sealed class SendLane(long maxBytes)
     {
         LongMessage message = _waiting.Peek().Message!;
         message.WriteNextFragment(chunk);
-        if (message.IsComplete) _waiting.Dequeue();
+        if (message.IsComplete)
+            _waiting.Dequeue();
         return chunk;
     }
 
     /// <summary>Drops all queued data.</summary>
     public void Clear()
     {
-        foreach ((SendChunk? chunk, _) in _waiting) chunk?.Release();
+        foreach ((SendChunk? chunk, _) in _waiting)
+            chunk?.Release();
         _waiting.Clear();
         Tail = null;
         Bytes = 0;

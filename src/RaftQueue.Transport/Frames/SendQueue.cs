@@ -28,7 +28,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     {
         get
         {
-            lock (_lock) return _bulk.Bytes + _urgent.Bytes;
+            lock (_lock)
+                return _bulk.Bytes + _urgent.Bytes;
         }
     }
 
@@ -37,7 +38,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     {
         get
         {
-            lock (_lock) return !_sending && !HasMore;
+            lock (_lock)
+                return !_sending && !HasMore;
         }
     }
 
@@ -55,17 +57,20 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         Incarnation sender,
         Incarnation target,
         ReadOnlySpan<byte> payload,
-        ReadOnlyMemory<byte> rest = default)
+        ReadOnlyMemory<byte> rest = default
+    )
     {
         int length = payload.Length + rest.Length;
-        if (length > FrameHeader.MaxMessageBytes) return false;
+        if (length > FrameHeader.MaxMessageBytes)
+            return false;
         FrameFlags flags = urgent ? FrameFlags.Urgent : FrameFlags.None;
         lock (_lock)
         {
             SendLane lane = urgent ? _urgent : _bulk;
             // Goodbye is accepted even if the lane is full, because it is small and is sent only once.
             bool full = lane.Bytes + FramedBytes(length) > lane.MaxBytes && kind != FrameKind.Goodbye;
-            if (_closed || full) return false;
+            if (_closed || full)
+                return false;
             if (length <= FrameHeader.MaxPayloadBytes)
             {
                 AddFrame(lane, new FrameHeader(kind, flags, shard, length, sender, target), payload, rest.Span);
@@ -75,8 +80,10 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
             Span<byte> prefix = stackalloc byte[MessageJoiner.LengthPrefix];
             BinaryPrimitives.WriteInt32LittleEndian(prefix, length);
             var header = new FrameHeader(kind, flags, shard, 0, sender, target);
-            if (rest.IsEmpty) AddFragments(lane, header, prefix, payload);
-            else lane.Add(new LongMessage(header, [.. prefix, .. payload], rest), FramedBytes(length));
+            if (rest.IsEmpty)
+                AddFragments(lane, header, prefix, payload);
+            else
+                lane.Add(new LongMessage(header, [.. prefix, .. payload], rest), FramedBytes(length));
             return true;
         }
     }
@@ -89,11 +96,13 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     {
         lock (_lock)
         {
-            if (_sending) return default;
+            if (_sending)
+                return default;
             if (_taken is null)
             {
                 SendLane lane = _urgent.IsEmpty ? _bulk : _urgent;
-                if (lane.IsEmpty) return default;
+                if (lane.IsEmpty)
+                    return default;
                 _taken = lane.TakeChunk() ?? lane.TakeFragment(NewChunk());
                 _takenFrom = lane;
                 _takenSent = 0;
@@ -112,7 +121,10 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     {
         lock (_lock)
         {
-            Invariant.That(_sending && _taken is not null && _takenFrom is not null, "only data that was taken is reported as sent");
+            Invariant.That(
+                _sending && _taken is not null && _takenFrom is not null,
+                "only data that was taken is reported as sent"
+            );
             _sending = false;
             _takenSent += bytes;
             Invariant.That(_takenSent <= _taken.Length, "no more is sent than was taken");
@@ -123,7 +135,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
                 _taken = null;
             }
 
-            if (_disposed) ReleaseTaken();
+            if (_disposed)
+                ReleaseTaken();
             return HasMore;
         }
     }
@@ -131,7 +144,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     /// <summary>Rejects further messages. Queued data can still be taken.</summary>
     public void Close()
     {
-        lock (_lock) _closed = true;
+        lock (_lock)
+            _closed = true;
     }
 
     /// <summary>Drops the queued data. Bytes that are being sent stay valid until that send completes.</summary>
@@ -141,17 +155,20 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         {
             _closed = true;
             _disposed = true;
-            if (!_sending) ReleaseTaken();
+            if (!_sending)
+                ReleaseTaken();
             _bulk.Clear();
             _urgent.Clear();
-            foreach (SendChunk chunk in _spares) chunk.Release();
+            foreach (SendChunk chunk in _spares)
+                chunk.Release();
             _spares.Clear();
         }
     }
 
     private static long FramedBytes(int payload)
     {
-        if (payload <= FrameHeader.MaxPayloadBytes) return FrameHeader.Size + payload;
+        if (payload <= FrameHeader.MaxPayloadBytes)
+            return FrameHeader.Size + payload;
         int frames = (payload + MessageJoiner.LengthPrefix + FrameHeader.MaxPayloadBytes - 1) / FrameHeader.MaxPayloadBytes;
         return ((long)frames * FrameHeader.Size) + MessageJoiner.LengthPrefix + payload;
     }
@@ -198,7 +215,9 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
     private void Recycle(SendChunk chunk)
     {
         chunk.Clear();
-        if (_spares.Count < MaxSpares && !_closed) _spares.Push(chunk);
-        else chunk.Release();
+        if (_spares.Count < MaxSpares && !_closed)
+            _spares.Push(chunk);
+        else
+            chunk.Release();
     }
 }

@@ -55,5 +55,9 @@ public sealed record BootstrapResponse : IControlMessage
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out BootstrapResponse? response) =>
         ControlMessageCodec.TryDecode(bytes, out response);
 
-    bool IControlMessage.IsValid() => Shards is >= 1 and <= 65_536 && BlankShards.Count == Shards && States is not null && (States.Count == 0 || States.Count == Shards);
+    bool IControlMessage.IsValid() =>
+        Shards is >= 1 and <= 65_536
+        && BlankShards.Count == Shards
+        && States is not null
+        && (States.Count == 0 || States.Count == Shards);
 }

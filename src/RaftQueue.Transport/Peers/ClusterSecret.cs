@@ -18,7 +18,8 @@ public sealed class ClusterSecret(string secret, string? previous = null)
 
     /// <summary>Returns a proof for a statement.</summary>
     /// <param name="statement">The data to authenticate. It differs for each connection and for each of its two ends.</param>
-    internal byte[] Prove(ReadOnlySpan<byte> statement) => [.. HMACSHA256.HashData(_keys[0], statement), .. HMACSHA256.HashData(_keys[1], statement)];
+    internal byte[] Prove(ReadOnlySpan<byte> statement) =>
+        [.. HMACSHA256.HashData(_keys[0], statement), .. HMACSHA256.HashData(_keys[1], statement)];
 
     /// <summary>Returns whether the proof was made with a secret that this node accepts.</summary>
     internal bool Verify(ReadOnlySpan<byte> statement, ReadOnlySpan<byte> proof)

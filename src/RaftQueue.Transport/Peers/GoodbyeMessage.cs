@@ -4,7 +4,8 @@ namespace RaftQueue.Transport;
 
 /// <summary>The payload of a Goodbye frame.</summary>
 [MessagePackObject]
-internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Why, [property: Key(1)] string Reason) : IControlMessage
+internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Why, [property: Key(1)] string Reason)
+    : IControlMessage
 {
     public enum Cause : byte
     {

@@ -94,13 +94,16 @@ public sealed record Handshake : IControlMessage
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;
 
     private static string? Difference<T>(string setting, T mine, T theirs, NodeId node)
-        where T : IEquatable<T> =>
-        mine.Equals(theirs) ? null : $"{setting} is {mine} here and {theirs} on node {node}";
+        where T : IEquatable<T> => mine.Equals(theirs) ? null : $"{setting} is {mine} here and {theirs} on node {node}";
 
     private static string? Address(Handshake mine, Handshake theirs)
     {
-        if (theirs.Node == mine.Node) return $"NodeId is {mine.Node} on both sides of the connection";
-        if (theirs.Node != mine.Target) return $"expected node {mine.Target}, but node {theirs.Node} responded";
-        return theirs.Target == mine.Node ? null : $"node {theirs.Node} expected node {theirs.Target} at this address, but this is node {mine.Node}";
+        if (theirs.Node == mine.Node)
+            return $"NodeId is {mine.Node} on both sides of the connection";
+        if (theirs.Node != mine.Target)
+            return $"expected node {mine.Target}, but node {theirs.Node} responded";
+        return theirs.Target == mine.Node
+            ? null
+            : $"node {theirs.Node} expected node {theirs.Target} at this address, but this is node {mine.Node}";
     }
 }

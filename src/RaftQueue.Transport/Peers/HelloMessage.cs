@@ -10,7 +10,10 @@ namespace RaftQueue.Transport;
 /// </param>
 [MessagePackObject]
 internal sealed record HelloMessage(
-    [property: Key(0)] ConnectionPurpose Purpose, [property: Key(1)] bool ReplacesExisting, [property: Key(2)] Handshake Handshake) : IControlMessage
+    [property: Key(0)] ConnectionPurpose Purpose,
+    [property: Key(1)] bool ReplacesExisting,
+    [property: Key(2)] Handshake Handshake
+) : IControlMessage
 {
     public bool IsValid() => Purpose <= ConnectionPurpose.Transfer && Handshake is not null && Handshake.IsValid();
 }

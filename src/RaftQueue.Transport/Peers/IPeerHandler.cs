@@ -49,11 +49,11 @@ public interface IPeerHandler
     /// holds no lock, so the handler may do short work here and may send. It may be called without a preceding message, and
     /// concurrently with any other call.
     /// </summary>
-    void EndOfBatch()
-    {
-    }
+    void EndOfBatch() { }
 
-    /// <summary>Returns this node's response to a <see cref="FrameKind.BootstrapRequest"/>, which the network then sends.</summary>
+    /// <summary>
+    /// Returns this node's response to a <see cref="FrameKind.BootstrapRequest"/>, which the network then sends.
+    /// </summary>
     BootstrapResponse RespondToBootstrap();
 
     /// <summary>

@@ -19,7 +19,14 @@ public interface IPeerNetwork : IAsyncDisposable
     /// False, and the message is dropped, if there is no connection, the lane is full (32 MiB bulk, 4 MiB urgent), or the message
     /// exceeds <see cref="FrameHeader.MaxMessageBytes"/>.
     /// </returns>
-    bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default);
+    bool Send(
+        NodeId to,
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> payload,
+        ReadOnlyMemory<byte> rest = default
+    );
 
     /// <summary>
     /// Replaces the set of peers. New peers are dialed, and peers that are no longer listed are disconnected. An entry for this

@@ -57,7 +57,12 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     {
         socket.NoDelay = true;
         // Keep unsent data in our queue, where urgent frames can overtake it, instead of in the kernel's buffer.
-        if (Platform.IsLinux) socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpNotSentLowWaterMark, BitConverter.GetBytes(FrameHeader.MaxFrameBytes));
+        if (Platform.IsLinux)
+            socket.SetRawSocketOption(
+                (int)ProtocolType.Tcp,
+                TcpNotSentLowWaterMark,
+                BitConverter.GetBytes(FrameHeader.MaxFrameBytes)
+            );
         _stream = new NetworkStream(socket);
         socket.Blocking = false;
     }
@@ -102,19 +107,27 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         frame.Advance(FrameHeader.Size);
         ControlMessageCodec.Encode(message, frame);
         var header = new FrameHeader(
-            kind, FrameFlags.None, default, frame.Length - FrameHeader.Size, Mine?.Incarnation ?? default, Theirs?.Incarnation ?? default);
+            kind,
+            FrameFlags.None,
+            default,
+            frame.Length - FrameHeader.Size,
+            Mine?.Incarnation ?? default,
+            Theirs?.Incarnation ?? default
+        );
         header.Seal(frame.Patch(0, frame.Length));
         await WriteAsync(frame.WrittenMemory, cancellationToken);
     }
 
-    internal ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) => _stream!.WriteAsync(bytes, cancellationToken);
+    internal ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) =>
+        _stream!.WriteAsync(bytes, cancellationToken);
 
     /// <summary>
     /// Reads raw bytes. Allowed only before the first frame. Throws <see cref="IOException"/> at the end of the stream.
     /// </summary>
     internal async ValueTask ReadExactlyAsync(Memory<byte> into, CancellationToken cancellationToken)
     {
-        while (into.Length > 0) into = into[await ReadSomeAsync(into, cancellationToken)..];
+        while (into.Length > 0)
+            into = into[await ReadSomeAsync(into, cancellationToken)..];
     }
 
     /// <summary>
@@ -127,8 +140,10 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         {
             switch (_parser.Take(out FrameHeader header, out byte[] payload))
             {
-                case FrameParser.ParseResult.Frame: return (header, payload);
-                case FrameParser.ParseResult.Corrupt: throw new IOException(_parser.Corruption);
+                case FrameParser.ParseResult.Frame:
+                    return (header, payload);
+                case FrameParser.ParseResult.Corrupt:
+                    throw new IOException(_parser.Corruption);
             }
 
             _parser.Advance(await ReadSomeAsync(_parser.NextBuffer(), cancellationToken));
@@ -148,9 +163,12 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// <summary>Queues a message; see <see cref="IPeerNetwork.Send"/>. Thread-safe.</summary>
     internal bool TrySend(FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest)
     {
-        if (!_queue.TryAdd(kind, shard, urgent, Mine!.Incarnation, Theirs!.Incarnation, payload, rest)) return false;
-        if (_direct && payload.Length + rest.Length <= MaxDirectBytes) SendDirectly();
-        else _wake.Set();
+        if (!_queue.TryAdd(kind, shard, urgent, Mine!.Incarnation, Theirs!.Incarnation, payload, rest))
+            return false;
+        if (_direct && payload.Length + rest.Length <= MaxDirectBytes)
+            SendDirectly();
+        else
+            _wake.Set();
         return true;
     }
 
@@ -164,7 +182,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _queue.TryAdd(FrameKind.Goodbye, default, urgent: false, Mine!.Incarnation, Theirs!.Incarnation, payload.WrittenSpan);
         lock (_closing)
         {
-            if (_completing || _disposed != 0) return;
+            if (_completing || _disposed != 0)
+                return;
             _queue.Close();
             _completing = true;
             _closeTimer.CancelAfter(options.CloseTimeoutMs);
@@ -182,12 +201,16 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// </summary>
     internal async Task RunAsync(PeerLink link)
     {
-        await using CancellationTokenRegistration timer = _closeTimer.Token.UnsafeRegister(static self => ((PeerConnection)self!).Abort(), this);
+        await using CancellationTokenRegistration timer = _closeTimer.Token.UnsafeRegister(
+            static self => ((PeerConnection)self!).Abort(),
+            this
+        );
         Task<bool> writing = OnThreadAsync("to", WriteLoop);
         _direct = _tls is null;
         (bool orderly, string reason) = await OnThreadAsync("from", () => ReadLoop(link));
         link.Closed(this, orderly, reason);
-        lock (_closing) _completing = true;
+        lock (_closing)
+            _completing = true;
         Abort();
         _wake.Set();
         await writing;
@@ -197,7 +220,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     {
         lock (_closing)
         {
-            if (_disposed != 0) return;
+            if (_disposed != 0)
+                return;
             _disposed = 1;
         }
 
@@ -211,7 +235,12 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
 
     /// <summary>Returns whether the exception is one that sockets and streams throw when either side ends a connection.</summary>
     internal static bool IsConnectionError(Exception exception) =>
-        exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException or AuthenticationException;
+        exception
+            is IOException
+                or SocketException
+                or ObjectDisposedException
+                or OperationCanceledException
+                or AuthenticationException;
 
     private Task<T> OnThreadAsync<T>(string name, Func<T> body)
     {
@@ -236,7 +265,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// <summary>Reads at least one byte.</summary>
     private async ValueTask<int> ReadSomeAsync(Memory<byte> into, CancellationToken cancellationToken)
     {
-        if (Theirs is null && _tls is null) await WaitUntilReadableAsync(cancellationToken);
+        if (Theirs is null && _tls is null)
+            await WaitUntilReadableAsync(cancellationToken);
         int count = await _stream!.ReadAsync(into, cancellationToken);
         return count > 0 ? count : throw new EndOfStreamException("connection closed by the peer");
     }
@@ -255,11 +285,14 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         while (true)
         {
             FrameParser.ParseResult found = _parser.Take(out FrameHeader header, out byte[] payload);
-            if (found == FrameParser.ParseResult.Corrupt) return (false, _parser.Corruption!);
+            if (found == FrameParser.ParseResult.Corrupt)
+                return (false, _parser.Corruption!);
             if (found == FrameParser.ParseResult.Frame)
             {
-                if (header.Kind == FrameKind.Goodbye) return (ControlMessageCodec.TryDecode(payload, out GoodbyeMessage? _), "the peer sent Goodbye");
-                if (!TryDeliver(link, header, payload)) return (false, "unexpected frame or inconsistent fragments");
+                if (header.Kind == FrameKind.Goodbye)
+                    return (ControlMessageCodec.TryDecode(payload, out GoodbyeMessage? _), "the peer sent Goodbye");
+                if (!TryDeliver(link, header, payload))
+                    return (false, "unexpected frame or inconsistent fragments");
                 continue;
             }
 
@@ -274,7 +307,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 return (false, exception.Message);
             }
 
-            if (count == 0) return (false, "connection closed by the peer");
+            if (count == 0)
+                return (false, "connection closed by the peer");
             _parser.Advance(count);
         }
     }
@@ -284,25 +318,38 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// </summary>
     private int Receive(Span<byte> into)
     {
-        if (_tls is not null) return _tls.Read(into);
+        if (_tls is not null)
+            return _tls.Read(into);
         while (true)
         {
             socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
             int count = socket.Receive(into, SocketFlags.None, out SocketError error);
-            if (error == SocketError.Success) return count;
-            if (error != SocketError.WouldBlock) throw new SocketException((int)error);
+            if (error == SocketError.Success)
+                return count;
+            if (error != SocketError.WouldBlock)
+                throw new SocketException((int)error);
         }
     }
 
     private bool TryDeliver(PeerLink link, in FrameHeader header, byte[] payload)
     {
-        bool allowed = header.Kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapRequest or FrameKind.BootstrapResponse
-            or FrameKind.Ping or FrameKind.Pong;
-        if (!allowed || header.Sender != Theirs!.Incarnation || header.Target != Mine!.Incarnation) return false;
+        bool allowed =
+            header.Kind
+            is FrameKind.Raft
+                or FrameKind.Forward
+                or FrameKind.BootstrapRequest
+                or FrameKind.BootstrapResponse
+                or FrameKind.Ping
+                or FrameKind.Pong;
+        if (!allowed || header.Sender != Theirs!.Incarnation || header.Target != Mine!.Incarnation)
+            return false;
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
-        if (!lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message)) return false;
-        if (!MessageJoiner.IsUnfragmented(header)) _parser.Recycle(payload);
-        if (message is { } complete) link.Received(this, header, complete);
+        if (!lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message))
+            return false;
+        if (!MessageJoiner.IsUnfragmented(header))
+            _parser.Recycle(payload);
+        if (message is { } complete)
+            link.Received(this, header, complete);
         return true;
     }
 
@@ -312,8 +359,10 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     private void SendDirectly()
     {
         ReadOnlyMemory<byte> bytes = _queue.Take();
-        if (bytes.IsEmpty) return;
-        if (_queue.Sent(SendNow(bytes.Span)) || _completing) _wake.Set();
+        if (bytes.IsEmpty)
+            return;
+        if (_queue.Sent(SendNow(bytes.Span)) || _completing)
+            _wake.Set();
     }
 
     private int SendNow(ReadOnlySpan<byte> bytes)
@@ -337,7 +386,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         {
             // After a partition, TCP's retransmission backoff can be as long as the partition was, up to two minutes.
             // Reconnecting is much faster.
-            if (Platform.IsLinux) socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, BitConverter.GetBytes(options.UnacknowledgedMs));
+            if (Platform.IsLinux)
+                socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, BitConverter.GetBytes(options.UnacknowledgedMs));
             while (true)
             {
                 // Read the flag before checking the queue. Anything added later also sets the wake event.
@@ -389,7 +439,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
             _queue.Sent(sent);
         }
 
-        if (error == SocketError.WouldBlock) socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectWrite);
-        else if (error != SocketError.Success) throw new SocketException((int)error);
+        if (error == SocketError.WouldBlock)
+            socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectWrite);
+        else if (error != SocketError.Success)
+            throw new SocketException((int)error);
     }
 }

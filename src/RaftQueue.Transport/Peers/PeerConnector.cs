@@ -13,9 +13,15 @@ internal static class PeerConnector
     /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The timeouts are applied to
     /// <paramref name="limit"/>.
     /// </summary>
-    public static async Task<PeerConnection> ConnectAsync(NodeId peer, string address, TransportOptions options, CancellationTokenSource limit)
+    public static async Task<PeerConnection> ConnectAsync(
+        NodeId peer,
+        string address,
+        TransportOptions options,
+        CancellationTokenSource limit
+    )
     {
-        if (!HostAndPort.TryParse(address, out HostAndPort target)) throw new IOException($"'{address}' is not in the form host:port");
+        if (!HostAndPort.TryParse(address, out HostAndPort target))
+            throw new IOException($"'{address}' is not in the form host:port");
         PeerConnection connection = await ConnectAsync(target, options, limit);
         try
         {
@@ -30,11 +36,17 @@ internal static class PeerConnector
         }
     }
 
-    private static async Task<PeerConnection> ConnectAsync(HostAndPort target, TransportOptions options, CancellationTokenSource limit)
+    private static async Task<PeerConnection> ConnectAsync(
+        HostAndPort target,
+        TransportOptions options,
+        CancellationTokenSource limit
+    )
     {
         limit.CancelAfter(options.ConnectTimeoutMs);
         SocketException? failure = null;
-        IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal) ? [literal] : await Dns.GetHostAddressesAsync(target.Host, limit.Token);
+        IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal)
+            ? [literal]
+            : await Dns.GetHostAddressesAsync(target.Host, limit.Token);
         foreach (IPAddress ip in addresses)
         {
             try
@@ -51,7 +63,11 @@ internal static class PeerConnector
     }
 
     /// <summary>Sends Hello and validates the response.</summary>
-    public static async Task<HandshakeResult> HandshakeAsync(PeerConnection connection, HelloMessage hello, CancellationToken limit)
+    public static async Task<HandshakeResult> HandshakeAsync(
+        PeerConnection connection,
+        HelloMessage hello,
+        CancellationToken limit
+    )
     {
         await connection.WriteAsync(FrameKind.Hello, hello, limit);
         (FrameHeader header, byte[] bytes) = await connection.ReadAsync(limit);
@@ -79,7 +95,8 @@ internal static class PeerConnector
             }
 
             int error = (int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
-            if (error != 0) throw new SocketException(error);
+            if (error != 0)
+                throw new SocketException(error);
             socket.Blocking = true;
             var connection = new PeerConnection(socket, options);
             connection.Open();
@@ -96,7 +113,8 @@ internal static class PeerConnector
     /// Returns whether the connect has succeeded or failed. Windows reports a failure only through the error set.
     /// </summary>
     private static bool IsConnectComplete(Socket socket) =>
-        socket.Poll(TimeSpan.Zero, SelectMode.SelectWrite) || (OperatingSystem.IsWindows() && socket.Poll(TimeSpan.Zero, SelectMode.SelectError));
+        socket.Poll(TimeSpan.Zero, SelectMode.SelectWrite)
+        || (OperatingSystem.IsWindows() && socket.Poll(TimeSpan.Zero, SelectMode.SelectError));
 
     private static void Begin(Socket socket, IPEndPoint target)
     {

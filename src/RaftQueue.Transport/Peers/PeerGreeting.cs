@@ -24,7 +24,13 @@ internal static class PeerGreeting
     /// <exception cref="AuthenticationException">
     /// The other side is not a node of this cluster, or has a different secret.
     /// </exception>
-    public static async Task<NodeId> ExchangeAsync(PeerConnection connection, NodeId self, NodeId? dialed, ClusterSecret? secret, CancellationToken cancellationToken)
+    public static async Task<NodeId> ExchangeAsync(
+        PeerConnection connection,
+        NodeId self,
+        NodeId? dialed,
+        ClusterSecret? secret,
+        CancellationToken cancellationToken
+    )
     {
         byte[] mine = new byte[GreetingBytes];
         BinaryPrimitives.WriteUInt32LittleEndian(mine, secret is null ? Magic : MagicWithSecret);
@@ -35,11 +41,17 @@ internal static class PeerGreeting
         await connection.ReadExactlyAsync(theirs, cancellationToken);
         uint magic = BinaryPrimitives.ReadUInt32LittleEndian(theirs);
         var node = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(theirs.AsSpan(4)));
-        if (magic is not (Magic or MagicWithSecret) || node.Value <= 0) throw new AuthenticationException("invalid greeting; the other side is not a RaftQueue node");
+        if (magic is not (Magic or MagicWithSecret) || node.Value <= 0)
+            throw new AuthenticationException("invalid greeting; the other side is not a RaftQueue node");
         if (magic == Magic != secret is null)
-            throw new AuthenticationException($"ClusterSecret is {(secret is null ? $"missing here and set on node {node}" : $"set here and missing on node {node}")}");
-        if (secret is null) return node;
-        if (dialed is not null && dialed != node) throw new AuthenticationException($"expected node {dialed}, but node {node} responded");
+            throw new AuthenticationException(
+                $"ClusterSecret is "
+                    + $"{(secret is null ? $"missing here and set on node {node}" : $"set here and missing on node {node}")}"
+            );
+        if (secret is null)
+            return node;
+        if (dialed is not null && dialed != node)
+            throw new AuthenticationException($"expected node {dialed}, but node {node} responded");
         byte[] transcript = dialed is null ? [.. theirs, .. mine] : [.. mine, .. theirs];
         if (dialed is null)
         {
@@ -67,7 +79,8 @@ internal static class PeerGreeting
                 throw new AuthenticationException($"{mismatch} (the node closed the connection)", exception);
             }
 
-            if (!secret.Verify([role, .. transcript], proof)) throw new AuthenticationException(mismatch);
+            if (!secret.Verify([role, .. transcript], proof))
+                throw new AuthenticationException(mismatch);
         }
     }
 }

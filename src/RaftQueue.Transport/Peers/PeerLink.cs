@@ -58,7 +58,10 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     public async Task AcceptAsync(PeerConnection connection, HelloMessage hello, Handshake mine, CancellationToken handshakeLimit)
     {
         PeerConnection? rival = _current is { } inUse && !IsOfSameProcess(inUse, hello) ? inUse : null;
-        GoodbyeMessage? refusal = rival is not null && await PingAsync(rival) ? RejectDuplicateProcess(rival) : TryAdopt(connection, hello, mine, rival);
+        GoodbyeMessage? refusal =
+            rival is not null && await PingAsync(rival)
+                ? RejectDuplicateProcess(rival)
+                : TryAdopt(connection, hello, mine, rival);
         if (refusal is not null)
         {
             await connection.SendGoodbyeAsync(refusal, handshakeLimit);
@@ -83,11 +86,16 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     {
         lock (_gate)
         {
-            if (_current != connection) return;
-            if (header.Kind == FrameKind.BootstrapRequest) RespondToBootstrap(connection);
-            else if (header.Kind == FrameKind.Ping) Send(connection, FrameKind.Pong);
-            else if (header.Kind == FrameKind.Pong) _pong?.TrySetResult(true);
-            else handler.Received(Peer, header.Kind, header.Shard, payload);
+            if (_current != connection)
+                return;
+            if (header.Kind == FrameKind.BootstrapRequest)
+                RespondToBootstrap(connection);
+            else if (header.Kind == FrameKind.Ping)
+                Send(connection, FrameKind.Pong);
+            else if (header.Kind == FrameKind.Pong)
+                _pong?.TrySetResult(true);
+            else
+                handler.Received(Peer, header.Kind, header.Shard, payload);
         }
     }
 
@@ -101,7 +109,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     {
         lock (_gate)
         {
-            if (_current != connection) return;
+            if (_current != connection)
+                return;
             _current = null;
             _pong?.TrySetResult(false);
             handler.Disconnected(Peer, orderly);
@@ -138,7 +147,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         _disconnected.Dispose();
     }
 
-    private static bool IsOfSameProcess(PeerConnection connection, HelloMessage hello) => connection.Theirs!.Process == hello.Handshake.Process;
+    private static bool IsOfSameProcess(PeerConnection connection, HelloMessage hello) =>
+        connection.Theirs!.Process == hello.Handshake.Process;
 
     private static void Send(PeerConnection connection, FrameKind kind) =>
         connection.TrySend(kind, default, urgent: true, payload: default, rest: default);
@@ -155,7 +165,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             Task<bool> response;
             lock (_gate)
             {
-                if (_current != connection) return false;
+                if (_current != connection)
+                    return false;
                 _pong = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
                 response = _pong.Task;
             }
@@ -175,7 +186,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     private GoodbyeMessage RejectDuplicateProcess(PeerConnection inUse)
     {
-        string reason = $"node {Peer} is already running at {inUse.Theirs!.PeerAddress}: node {options.Self} rejects a second process with the same NodeId."
+        string reason =
+            $"node {Peer} is already running at {inUse.Theirs!.PeerAddress}: "
+            + $"node {options.Self} rejects a second process with the same NodeId."
             + " A copy of a data directory is not a backup and must not be started";
         handler.AlreadyRunning(Peer, reason);
         return new GoodbyeMessage(GoodbyeMessage.Cause.AlreadyRunning, reason);
@@ -196,10 +209,13 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     {
         lock (_gate)
         {
-            if (_stopped) return GoodbyeMessage.Closing;
+            if (_stopped)
+                return GoodbyeMessage.Closing;
             bool outboundWins = _dialing is not null && options.Self > Peer;
-            bool canReplace = _current is not { } inUse || inUse == unresponsive || (hello.ReplacesExisting && IsOfSameProcess(inUse, hello));
-            if (outboundWins || !canReplace) return new GoodbyeMessage(GoodbyeMessage.Cause.Duplicate, "");
+            bool canReplace =
+                _current is not { } inUse || inUse == unresponsive || (hello.ReplacesExisting && IsOfSameProcess(inUse, hello));
+            if (outboundWins || !canReplace)
+                return new GoodbyeMessage(GoodbyeMessage.Cause.Duplicate, "");
             if (_current is { } dead)
             {
                 _current = null;
@@ -237,10 +253,13 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             try
             {
                 DialResult result = await DialOnceAsync();
-                if (result != DialResult.Failed) pause = options.MinRetryMs;
-                if (result == DialResult.Lost) continue;
+                if (result != DialResult.Failed)
+                    pause = options.MinRetryMs;
+                if (result == DialResult.Lost)
+                    continue;
                 await Task.Delay(result == DialResult.Refused ? options.RefusedRetryMs : pause, _stopping.Token);
-                if (result == DialResult.Failed) pause = Math.Min(2 * pause, options.MaxRetryMs);
+                if (result == DialResult.Failed)
+                    pause = Math.Min(2 * pause, options.MaxRetryMs);
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {
@@ -265,7 +284,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             bool insist;
             lock (_gate)
             {
-                if (_stopped || _current is not null) return DialResult.Failed;
+                if (_stopped || _current is not null)
+                    return DialResult.Failed;
                 _dialing = connection;
                 insist = _insist;
             }
@@ -273,10 +293,12 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             limit.CancelAfter(options.HandshakeTimeoutMs);
             var hello = new HelloMessage(ConnectionPurpose.Peer, insist, handler.OurHandshake(Peer));
             HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
-            if (response.Theirs is null) return Refused(response);
+            if (response.Theirs is null)
+                return Refused(response);
             lock (_gate)
             {
-                if (_dialing != connection || _stopped) return DialResult.Failed;
+                if (_dialing != connection || _stopped)
+                    return DialResult.Failed;
                 _dialing = null;
                 Establish(connection, hello.Handshake, response.Theirs);
             }
@@ -299,7 +321,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         {
             lock (_gate)
             {
-                if (_dialing == connection) _dialing = null;
+                if (_dialing == connection)
+                    _dialing = null;
             }
 
             connection?.Dispose();
@@ -314,11 +337,14 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 // A process that was connected before ignores the first rejection. That leaves time for the other process to be
                 // rejected elsewhere, so that they do not both exit.
                 bool waits;
-                lock (_gate) (waits, _waitsForRival) = (_waitsForRival, false);
-                if (!waits) handler.AlreadyRunning(options.Self, response.Refusal);
+                lock (_gate)
+                    (waits, _waitsForRival) = (_waitsForRival, false);
+                if (!waits)
+                    handler.AlreadyRunning(options.Self, response.Refusal);
                 return DialResult.Refused;
             case GoodbyeMessage.Cause.Duplicate:
-                lock (_gate) _insist = _current is null;
+                lock (_gate)
+                    _insist = _current is null;
                 return DialResult.Failed;
             case GoodbyeMessage.Cause.Closing:
                 return DialResult.Failed;

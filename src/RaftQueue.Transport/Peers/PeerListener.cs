@@ -26,7 +26,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     {
         get
         {
-            lock (_lock) return _connections.Count;
+            lock (_lock)
+                return _connections.Count;
         }
     }
 
@@ -42,7 +43,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         _listener.Dispose();
         await _accepting;
         Task[] connections;
-        lock (_lock) connections = [.. _connections.Values];
+        lock (_lock)
+            connections = [.. _connections.Values];
         await Task.WhenAll(connections);
     }
 
@@ -73,7 +75,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             }
             catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
             {
-                if (_stopping.IsCancellationRequested) return;
+                if (_stopping.IsCancellationRequested)
+                    return;
                 handler.Refused(null, $"accept failed: {exception.Message}");
                 await Task.Delay(PauseAfterAcceptErrorMs);
             }
@@ -92,31 +95,45 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         lock (_lock)
         {
             full = _connections.Count >= MaxConnections;
-            if (!full) _connections[connection] = Task.Run(() => HandleAsync(connection, socket, handler, find, source));
+            if (!full)
+                _connections[connection] = Task.Run(() => HandleAsync(connection, socket, handler, find, source));
         }
 
-        if (!full) return;
+        if (!full)
+            return;
         string caller = NameOf(socket);
         connection.Dispose();
         handler.Refused(null, $"{caller}: the limit of {MaxConnections} inbound connections has been reached");
     }
 
     private async Task HandleAsync(
-        PeerConnection connection, Socket socket, IPeerHandler handler, Func<NodeId, PeerLink?> find, Func<ITransferSource?> source)
+        PeerConnection connection,
+        Socket socket,
+        IPeerHandler handler,
+        Func<NodeId, PeerLink?> find,
+        Func<ITransferSource?> source
+    )
     {
         string caller = NameOf(socket);
         try
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             limit.CancelAfter(options.HandshakeTimeoutMs);
-            if (await ReadHelloAsync(connection, caller, handler, limit.Token) is not { } hello) return;
+            if (await ReadHelloAsync(connection, caller, handler, limit.Token) is not { } hello)
+                return;
             Handshake mine = handler.OurHandshake(hello.Handshake.Node);
-            if (!await CheckHandshakeAsync(connection, hello.Handshake, mine, handler, limit.Token)) return;
+            if (!await CheckHandshakeAsync(connection, hello.Handshake, mine, handler, limit.Token))
+                return;
             PeerLink? link = find(hello.Handshake.Node);
-            string? refusal = link is null ? RefuseNonMember(hello.Handshake, handler) : CheckCertificate(connection, link, handler);
-            if (refusal is not null) await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
-            else if (hello.Purpose == ConnectionPurpose.Peer) await link!.AcceptAsync(connection, hello, mine, limit.Token);
-            else await TransferAsync(connection, mine, hello.Handshake, source(), limit.Token);
+            string? refusal = link is null
+                ? RefuseNonMember(hello.Handshake, handler)
+                : CheckCertificate(connection, link, handler);
+            if (refusal is not null)
+                await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
+            else if (hello.Purpose == ConnectionPurpose.Peer)
+                await link!.AcceptAsync(connection, hello, mine, limit.Token);
+            else
+                await TransferAsync(connection, mine, hello.Handshake, source(), limit.Token);
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
@@ -130,18 +147,29 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         finally
         {
             connection.Dispose();
-            lock (_lock) _connections.Remove(connection);
+            lock (_lock)
+                _connections.Remove(connection);
         }
     }
 
-    private async Task<HelloMessage?> ReadHelloAsync(PeerConnection connection, string caller, IPeerHandler handler, CancellationToken limit)
+    private async Task<HelloMessage?> ReadHelloAsync(
+        PeerConnection connection,
+        string caller,
+        IPeerHandler handler,
+        CancellationToken limit
+    )
     {
         try
         {
             connection.Open();
             await connection.AuthenticateAsync(dialed: null, limit);
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit);
-            if (header.Kind == FrameKind.Hello && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello) && hello.Handshake.Node == connection.RemoteNode) return hello;
+            if (
+                header.Kind == FrameKind.Hello
+                && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello)
+                && hello.Handshake.Node == connection.RemoteNode
+            )
+                return hello;
             handler.Refused(null, $"{caller}: invalid hello message");
         }
         catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
@@ -165,10 +193,16 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     /// report the difference too.
     /// </summary>
     private static async Task<bool> CheckHandshakeAsync(
-        PeerConnection connection, Handshake theirs, Handshake mine, IPeerHandler handler, CancellationToken limit)
+        PeerConnection connection,
+        Handshake theirs,
+        Handshake mine,
+        IPeerHandler handler,
+        CancellationToken limit
+    )
     {
         string? difference = Handshake.Compare(mine, theirs);
-        if (difference is null) return true;
+        if (difference is null)
+            return true;
         handler.Refused(theirs.Node, difference);
         await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         return false;
@@ -186,14 +220,21 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     /// </summary>
     private static string? CheckCertificate(PeerConnection connection, PeerLink link, IPeerHandler handler)
     {
-        if (!HostAndPort.TryParse(link.Address, out HostAndPort address) || connection.HasCertificateFor(address.Host)) return null;
-        string reason = $"node {link.Peer} presented a certificate that is not valid for its address {link.Address} (see PeerTls)";
+        if (!HostAndPort.TryParse(link.Address, out HostAndPort address) || connection.HasCertificateFor(address.Host))
+            return null;
+        string reason =
+            $"node {link.Peer} presented a certificate that is not valid for its address {link.Address} (see PeerTls)";
         handler.Refused(link.Peer, reason);
         return reason;
     }
 
     private async Task TransferAsync(
-        PeerConnection connection, Handshake mine, Handshake theirs, ITransferSource? source, CancellationToken limit)
+        PeerConnection connection,
+        Handshake mine,
+        Handshake theirs,
+        ITransferSource? source,
+        CancellationToken limit
+    )
     {
         connection.CompleteHandshake(mine, theirs);
         await connection.WriteAsync(FrameKind.HelloReply, mine, limit);

@@ -12,9 +12,17 @@ namespace RaftQueue.Transport;
 /// <param name="certificate">This node's certificate, with its private key.</param>
 /// <param name="intermediates">Any intermediate certificates between it and the cluster's authority.</param>
 /// <param name="authorities">The trusted root certificates.</param>
-public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collection intermediates, X509Certificate2Collection authorities)
+public sealed class PeerTls(
+    X509Certificate2 certificate,
+    X509Certificate2Collection intermediates,
+    X509Certificate2Collection authorities
+)
 {
-    private readonly SslStreamCertificateContext _certificate = SslStreamCertificateContext.Create(certificate, intermediates, offline: true);
+    private readonly SslStreamCertificateContext _certificate = SslStreamCertificateContext.Create(
+        certificate,
+        intermediates,
+        offline: true
+    );
 
     /// <summary>Gets the expiry time of the node's certificate.</summary>
     public DateTimeOffset ExpiresAt { get; } = certificate.NotAfter;
@@ -24,8 +32,11 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
     {
         using var chain = new X509Chain { ChainPolicy = Policy() };
         chain.ChainPolicy.ExtraStore.AddRange(intermediates);
-        foreach (string purpose in new[] { "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2" }) chain.ChainPolicy.ApplicationPolicy.Add(new Oid(purpose)); // serverAuth, clientAuth
-        return chain.Build(certificate) ? null : string.Join(" ", chain.ChainStatus.Select(status => status.StatusInformation.Trim())).ReplaceLineEndings(" ");
+        foreach (string purpose in new[] { "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2" })
+            chain.ChainPolicy.ApplicationPolicy.Add(new Oid(purpose)); // serverAuth, clientAuth
+        return chain.Build(certificate)
+            ? null
+            : string.Join(" ", chain.ChainStatus.Select(status => status.StatusInformation.Trim())).ReplaceLineEndings(" ");
     }
 
     /// <summary>Performs the TLS handshake.</summary>
@@ -37,33 +48,51 @@ public sealed class PeerTls(X509Certificate2 certificate, X509Certificate2Collec
         var secure = new SslStream(stream);
         try
         {
-            if (host is null) await secure.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = _certificate,
-                ClientCertificateRequired = true,
-                AllowTlsResume = false, // a resumed session does not carry the intermediate certificates
-                CertificateChainPolicy = Policy(),
-            }, cancellationToken);
-            else await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
-            {
-                TargetHost = host,
-                AllowTlsResume = false,
-                ClientCertificateContext = _certificate,
-                CertificateChainPolicy = Policy(),
-            }, cancellationToken);
+            if (host is null)
+                await secure.AuthenticateAsServerAsync(
+                    new SslServerAuthenticationOptions
+                    {
+                        ServerCertificateContext = _certificate,
+                        ClientCertificateRequired = true,
+                        AllowTlsResume = false, // a resumed session does not carry the intermediate certificates
+                        CertificateChainPolicy = Policy(),
+                    },
+                    cancellationToken
+                );
+            else
+                await secure.AuthenticateAsClientAsync(
+                    new SslClientAuthenticationOptions
+                    {
+                        TargetHost = host,
+                        AllowTlsResume = false,
+                        ClientCertificateContext = _certificate,
+                        CertificateChainPolicy = Policy(),
+                    },
+                    cancellationToken
+                );
             return secure;
         }
         catch (Exception exception)
         {
             await secure.DisposeAsync();
-            if (exception is OperationCanceledException) throw;
-            throw new AuthenticationException($"TLS handshake failed; both nodes need a certificate from this cluster's authority (see PeerTls): {exception.GetBaseException().Message}", exception);
+            if (exception is OperationCanceledException)
+                throw;
+            throw new AuthenticationException(
+                $"TLS handshake failed; both nodes need a certificate from this cluster's authority (see PeerTls): "
+                    + $"{exception.GetBaseException().Message}",
+                exception
+            );
         }
     }
 
     private X509ChainPolicy Policy()
     {
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
         policy.CustomTrustStore.AddRange(authorities);
         return policy;
     }

@@ -53,11 +53,19 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         }
     }
 
-    public bool Send(NodeId to, FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest = default)
+    public bool Send(
+        NodeId to,
+        FrameKind kind,
+        ShardId shard,
+        bool urgent,
+        ReadOnlySpan<byte> payload,
+        ReadOnlyMemory<byte> rest = default
+    )
     {
         Invariant.That(
             kind is FrameKind.Raft or FrameKind.Forward or FrameKind.BootstrapRequest or FrameKind.BootstrapResponse,
-            "callers do not send frame kinds that are internal to the network");
+            "callers do not send frame kinds that are internal to the network"
+        );
         return Find(to)?.Send(kind, shard, urgent, payload, rest) ?? false;
     }
 
@@ -65,11 +73,13 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     {
         lock (_lock)
         {
-            if (_disposed) return;
+            if (_disposed)
+                return;
             _wanted.Clear();
             foreach (PeerAddress peer in peers)
             {
-                if (peer.Id != _options.Self) _wanted[peer.Id] = peer.Address;
+                if (peer.Id != _options.Self)
+                    _wanted[peer.Id] = peer.Address;
             }
 
             Reconcile();
@@ -84,7 +94,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         Task[] stopping;
         lock (_lock)
         {
-            if (_disposed) return;
+            if (_disposed)
+                return;
             _disposed = true;
             _wanted.Clear();
             Reconcile();
@@ -99,7 +110,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
 
     private string? FindAddress(NodeId peer)
     {
-        lock (_lock) return _wanted.GetValueOrDefault(peer);
+        lock (_lock)
+            return _wanted.GetValueOrDefault(peer);
     }
 
     private Handshake OurHandshake(NodeId target)
@@ -114,7 +126,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     /// </summary>
     private void Reconcile()
     {
-        if (_handler is null) return;
+        if (_handler is null)
+            return;
         var links = new Dictionary<NodeId, PeerLink>(_links);
         foreach ((NodeId peer, PeerLink link) in _links)
         {
@@ -130,7 +143,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
 
         foreach ((NodeId peer, string address) in _wanted)
         {
-            if (links.ContainsKey(peer) || _stopping.ContainsKey(peer)) continue;
+            if (links.ContainsKey(peer) || _stopping.ContainsKey(peer))
+                continue;
             var link = new PeerLink(peer, address, _options, _handler);
             links.Add(peer, link);
             link.Start();

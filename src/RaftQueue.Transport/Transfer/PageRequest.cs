@@ -7,5 +7,6 @@ namespace RaftQueue.Transport;
 [MessagePackObject]
 internal sealed record PageRequest([property: Key(0)] PageName[] Names) : IControlMessage
 {
-    public bool IsValid() => Names is { Length: > 0 and <= TransferLimits.MaxNames } && Array.TrueForAll(Names, name => name.IsValid);
+    public bool IsValid() =>
+        Names is { Length: > 0 and <= TransferLimits.MaxNames } && Array.TrueForAll(Names, name => name.IsValid);
 }

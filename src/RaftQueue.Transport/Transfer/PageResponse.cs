@@ -7,13 +7,18 @@ namespace RaftQueue.Transport;
 /// <param name="Found">Whether each name was found. Empty if the checkpoint is no longer retained.</param>
 /// <param name="Contents">The pages that were found, concatenated.</param>
 [MessagePackObject]
-internal sealed record PageResponse([property: Key(0)] IReadOnlyList<bool> Found, [property: Key(1)] ReadOnlyMemory<byte> Contents) : IControlMessage
+internal sealed record PageResponse(
+    [property: Key(0)] IReadOnlyList<bool> Found,
+    [property: Key(1)] ReadOnlyMemory<byte> Contents
+) : IControlMessage
 {
     /// <summary>Reads the requested pages into <paramref name="buffer"/>. The response refers to that buffer.</summary>
     public static PageResponse Read(ITransferReader reader, PageName[] names, Memory<byte> buffer)
     {
         bool[] found = new bool[names.Length];
-        return reader.TryRead(names, found, buffer.Span, out int written) ? new PageResponse(found, buffer[..written]) : new PageResponse([], default);
+        return reader.TryRead(names, found, buffer.Span, out int written)
+            ? new PageResponse(found, buffer[..written])
+            : new PageResponse([], default);
     }
 
     public bool IsValid() => Contents.Length <= TransferLimits.MaxContentBytes;
@@ -21,8 +26,10 @@ internal sealed record PageResponse([property: Key(0)] IReadOnlyList<bool> Found
     /// <summary>Converts this response, or returns null if it does not match a request for these names.</summary>
     public TransferReadResult? ToResult(PageName[] names)
     {
-        if (Found.Count == 0) return TransferReadResult.Gone;
-        bool fits = Found.Count == names.Length && Contents.Length == names.Where((_, i) => Found[i]).Sum(name => name.ContentBytes);
+        if (Found.Count == 0)
+            return TransferReadResult.Gone;
+        bool fits =
+            Found.Count == names.Length && Contents.Length == names.Where((_, i) => Found[i]).Sum(name => name.ContentBytes);
         return fits ? new TransferReadResult(names, Found, Contents, IsGone: false, null) : null;
     }
 }

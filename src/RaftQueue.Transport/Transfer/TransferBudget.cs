@@ -20,9 +20,11 @@ public sealed class TransferBudget(long bytesPerSecond)
         lock (_gate)
         {
             long now = Stopwatch.GetTimestamp();
-            _bytes = Math.Min(_capacity, _bytes + (Stopwatch.GetElapsedTime(_filledAt, now).TotalSeconds * bytesPerSecond)) - bytes;
+            _bytes =
+                Math.Min(_capacity, _bytes + (Stopwatch.GetElapsedTime(_filledAt, now).TotalSeconds * bytesPerSecond)) - bytes;
             _filledAt = now;
-            if (_bytes >= 0) return ValueTask.CompletedTask;
+            if (_bytes >= 0)
+                return ValueTask.CompletedTask;
             wait = TimeSpan.FromSeconds(-_bytes / bytesPerSecond);
         }
 

@@ -4,11 +4,13 @@ namespace RaftQueue.Transport;
 
 /// <summary>Dials a peer for one transfer, with the same handshake as any other connection.</summary>
 /// <param name="find">Returns the address of a member, or null for a node that is not a member.</param>
-internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<NodeId, Handshake> ourHandshake) : ITransferClient
+internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<NodeId, Handshake> ourHandshake)
+    : ITransferClient
 {
     public async Task<TransferOpening> OpenAsync(NodeId from, ShardId shard, LogIndex atLeast, CancellationToken cancellation)
     {
-        if (find(from) is not { } address) return new TransferOpening(TransferOutcome.Unreachable, null, $"node {from} is not a member");
+        if (find(from) is not { } address)
+            return new TransferOpening(TransferOutcome.Unreachable, null, $"node {from} is not a member");
         PeerConnection? connection = null;
         try
         {
@@ -17,12 +19,14 @@ internal sealed class TransferClient(TransportOptions options, Func<NodeId, stri
             limit.CancelAfter(options.HandshakeTimeoutMs);
             var hello = new HelloMessage(ConnectionPurpose.Transfer, false, ourHandshake(from));
             HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
-            if (response.Theirs is null) return new TransferOpening(TransferOutcome.Refused, null, response.Refusal);
+            if (response.Theirs is null)
+                return new TransferOpening(TransferOutcome.Refused, null, response.Refusal);
             connection.CompleteHandshake(hello.Handshake, response.Theirs);
             limit.CancelAfter(options.TransferIdleMs);
             var stream = new TransferStream(connection, shard, options.TransferIdleMs);
             TransferOutcome outcome = await stream.OpenAsync(atLeast, limit.Token);
-            if (outcome != TransferOutcome.Opened) return new TransferOpening(outcome, null, $"node {from}: {outcome}");
+            if (outcome != TransferOutcome.Opened)
+                return new TransferOpening(outcome, null, $"node {from}: {outcome}");
             connection = null;
             return new TransferOpening(TransferOutcome.Opened, stream, null);
         }

@@ -11,7 +11,12 @@ namespace RaftQueue.Transport;
 /// <param name="IsGone">Whether the sender no longer retains this checkpoint.</param>
 /// <param name="Broken">The reason why the connection broke, or null if it did not.</param>
 public sealed record TransferReadResult(
-    IReadOnlyList<PageName> Names, IReadOnlyList<bool> Found, ReadOnlyMemory<byte> Contents, bool IsGone, string? Broken)
+    IReadOnlyList<PageName> Names,
+    IReadOnlyList<bool> Found,
+    ReadOnlyMemory<byte> Contents,
+    bool IsGone,
+    string? Broken
+)
 {
     public static TransferReadResult Gone { get; } = new([], [], default, IsGone: true, null);
 

@@ -10,7 +10,12 @@ internal static class TransferServer
 {
     /// <summary>Serves one connection until it ends. Socket exceptions are propagated.</summary>
     public static async Task ServeAsync(
-        PeerConnection connection, ITransferSource? source, TransportOptions options, TransferBudget budget, CancellationToken stopping)
+        PeerConnection connection,
+        ITransferSource? source,
+        TransportOptions options,
+        TransferBudget budget,
+        CancellationToken stopping
+    )
     {
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         ITransferReader? reader = null;
@@ -21,13 +26,20 @@ internal static class TransferServer
             {
                 idle.CancelAfter(options.TransferIdleMs);
                 (FrameHeader header, byte[] payload) = await connection.ReadAsync(idle.Token);
-                if (header.Kind == FrameKind.TransferRequest && ControlMessageCodec.TryDecode(payload, out TransferRequest? request))
+                if (
+                    header.Kind == FrameKind.TransferRequest
+                    && ControlMessageCodec.TryDecode(payload, out TransferRequest? request)
+                )
                 {
                     reader?.Dispose();
                     reader = source?.Open(request.Shard, request.AtLeast);
                     await connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), idle.Token);
                 }
-                else if (header.Kind == FrameKind.PageRequest && reader is not null && ControlMessageCodec.TryDecode(payload, out PageRequest? pageRequest))
+                else if (
+                    header.Kind == FrameKind.PageRequest
+                    && reader is not null
+                    && ControlMessageCodec.TryDecode(payload, out PageRequest? pageRequest)
+                )
                 {
                     PageResponse response = PageResponse.Read(reader, pageRequest.Names, buffer);
                     idle.CancelAfter(options.TransferIdleMs);

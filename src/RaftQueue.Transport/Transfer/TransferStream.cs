@@ -14,9 +14,13 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
 
     public async ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation)
     {
-        Invariant.That(names.Length is > 0 and <= TransferLimits.MaxNames, "the number of names in a request is within the limit");
+        Invariant.That(
+            names.Length is > 0 and <= TransferLimits.MaxNames,
+            "the number of names in a request is within the limit"
+        );
         Invariant.That(Outstanding < TransferLimits.MaxOutstanding, "the number of outstanding requests is within the limit");
-        if (_broken is not null) return _broken;
+        if (_broken is not null)
+            return _broken;
         try
         {
             var request = new PageRequest(names.ToArray());
@@ -34,13 +38,19 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
     public async ValueTask<TransferReadResult> ReadAsync(CancellationToken cancellation)
     {
         Invariant.That(_requests.Count > 0, "a response is read only while a request is outstanding");
-        if (_broken is not null) return TransferReadResult.Break(_broken);
+        if (_broken is not null)
+            return TransferReadResult.Break(_broken);
         try
         {
             using CancellationTokenSource limit = Limit(cancellation);
             (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit.Token);
             PageName[] names = _requests.Dequeue();
-            if (header.Kind == FrameKind.PageResponse && ControlMessageCodec.TryDecode(payload, out PageResponse? response) && response.ToResult(names) is { } result) return result;
+            if (
+                header.Kind == FrameKind.PageResponse
+                && ControlMessageCodec.TryDecode(payload, out PageResponse? response)
+                && response.ToResult(names) is { } result
+            )
+                return result;
             return TransferReadResult.Break(_broken = "the response does not match the request");
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception) && !cancellation.IsCancellationRequested)
@@ -52,7 +62,8 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
     public async ValueTask<TransferOutcome> ReopenAsync(LogIndex atLeast, CancellationToken cancellation)
     {
         Invariant.That(_requests.Count == 0, "another checkpoint is opened only when no request is outstanding");
-        if (_broken is not null) return TransferOutcome.Unreachable;
+        if (_broken is not null)
+            return TransferOutcome.Unreachable;
         try
         {
             using CancellationTokenSource limit = Limit(cancellation);

@@ -36,11 +36,14 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
         try
         {
             Connect();
-            if (options.Mode == BenchMode.Cycle) Cycle();
-            else if (options.Mode == BenchMode.Reschedule) Reschedule();
+            if (options.Mode == BenchMode.Cycle)
+                Cycle();
+            else if (options.Mode == BenchMode.Reschedule)
+                Reschedule();
             else
             {
-                while (tally.TryTakeBatch()) Enqueue(_pace.Await());
+                while (tally.TryTakeBatch())
+                    Enqueue(_pace.Await());
             }
         }
         catch (Exception exception) when (exception is IOException or SocketException)
@@ -62,10 +65,14 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
         while (!tally.IsOver && empty < MaxEmptyLeases)
         {
             more = more && tally.TryTakeBatch();
-            if (more) Enqueue(_pace.Await());
-            if (LeaseAndAck(more)) empty = 0;
-            else if (!more && tally.Acked >= tally.Enqueued) return;
-            else if (!more) empty++;
+            if (more)
+                Enqueue(_pace.Await());
+            if (LeaseAndAck(more))
+                empty = 0;
+            else if (!more && tally.Acked >= tally.Enqueued)
+                return;
+            else if (!more)
+                empty++;
         }
     }
 
@@ -74,34 +81,43 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
         int empty = 0;
         while (empty < MaxEmptyLeases && tally.TryTakeBatch())
         {
-            if (!Send(static requests => requests.LeaseAhead, Leases, _pace.Await())) continue;
-            if (!Finish(_delays)) empty++;
-            else empty = 0;
+            if (!Send(static requests => requests.LeaseAhead, Leases, _pace.Await()))
+                continue;
+            if (!Finish(_delays))
+                empty++;
+            else
+                empty = 0;
         }
 
-        if (empty == MaxEmptyLeases) tally.Fail("there are no jobs to reschedule");
+        if (empty == MaxEmptyLeases)
+            tally.Fail("there are no jobs to reschedule");
     }
 
     private void Enqueue(long start)
     {
         byte[]? request = null;
-        if (Send(requests => request ??= requests.Enqueue(_delays), Enqueues, start)) Interlocked.Add(ref tally.Enqueued, options.Batch);
+        if (Send(requests => request ??= requests.Enqueue(_delays), Enqueues, start))
+            Interlocked.Add(ref tally.Enqueued, options.Batch);
     }
 
     private bool LeaseAndAck(bool more)
     {
         long start = Stopwatch.GetTimestamp();
-        return Send(more ? static requests => requests.Lease : static requests => requests.LeaseWaiting, Leases, start) && Finish(null);
+        return Send(more ? static requests => requests.Lease : static requests => requests.LeaseWaiting, Leases, start)
+            && Finish(null);
     }
 
     /// <summary>Acknowledges or reschedules the leased jobs. Returns false if no jobs were leased.</summary>
     private bool Finish(Random? delays)
     {
-        if (Requests.Finish(_socket!.Body, delays, out int jobs) is not { } finish) return false;
-        if (!Send(_ => finish, Acks, Stopwatch.GetTimestamp())) return true;
+        if (Requests.Finish(_socket!.Body, delays, out int jobs) is not { } finish)
+            return false;
+        if (!Send(_ => finish, Acks, Stopwatch.GetTimestamp()))
+            return true;
         int finished = BenchRequests.Finished(_socket.Body);
         Interlocked.Add(ref tally.Acked, finished);
-        if (finished != jobs) tally.Fail($"Only {finished} of {jobs} jobs could be finished: {Text(_socket.Body)}");
+        if (finished != jobs)
+            tally.Fail($"Only {finished} of {jobs} jobs could be finished: {Text(_socket.Body)}");
         return true;
     }
 
@@ -126,12 +142,14 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                 if (status is not (429 or 503))
                 {
                     Interlocked.Increment(ref tally.Unknown);
-                    if (status < 500) tally.Fail($"The server returned {status}: {Text(_socket.Body)}");
+                    if (status < 500)
+                        tally.Fail($"The server returned {status}: {Text(_socket.Body)}");
                     return false;
                 }
 
                 Interlocked.Increment(ref tally.Refused);
-                if (tally.IsTimeUp) return false;
+                if (tally.IsTimeUp)
+                    return false;
                 Thread.Sleep(RetryPauseMs);
             }
             catch (Exception exception) when (exception is IOException or SocketException)
@@ -160,7 +178,8 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                 _socket = new HttpSocket(servers[_server], Timeout, options.Trust);
                 return;
             }
-            catch (Exception exception) when (exception is IOException or SocketException && Stopwatch.GetElapsedTime(start) < ConnectTimeout)
+            catch (Exception exception)
+                when (exception is IOException or SocketException && Stopwatch.GetElapsedTime(start) < ConnectTimeout)
             {
                 _server = (_server + 1) % servers.Length;
                 Thread.Sleep(RetryPauseMs);

@@ -16,7 +16,8 @@ internal sealed class BenchPace
     /// <param name="number">The connection's index, which staggers its start times.</param>
     public BenchPace(BenchOptions options, int number)
     {
-        if (options.Rate is not { } rate) return;
+        if (options.Rate is not { } rate)
+            return;
         double ticksForABatch = Stopwatch.Frequency * options.Batch / rate;
         _ticksBetween = ticksForABatch * options.Connections;
         _next = Stopwatch.GetTimestamp() + (ticksForABatch * number);
@@ -29,12 +30,15 @@ internal sealed class BenchPace
     public long Await()
     {
         long now = Stopwatch.GetTimestamp();
-        if (_ticksBetween == 0) return now;
+        if (_ticksBetween == 0)
+            return now;
         long due = (long)_next;
         _next += _ticksBetween;
-        if (due < now) return due;
+        if (due < now)
+            return due;
         double ms = (due - now) * 1000.0 / Stopwatch.Frequency;
-        if (ms >= 0.5) Thread.Sleep((int)Math.Round(ms));
+        if (ms >= 0.5)
+            Thread.Sleep((int)Math.Round(ms));
         return Stopwatch.GetTimestamp();
     }
 }

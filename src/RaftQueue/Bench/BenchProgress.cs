@@ -13,12 +13,16 @@ internal sealed class BenchProgress(BenchTally tally, BenchOptions options)
     public void Show()
     {
         TimeSpan since = Stopwatch.GetElapsedTime(_shown);
-        if (!_line.IsDue) return;
+        if (!_line.IsDue)
+            return;
         long jobs = options.Mode == BenchMode.Enqueue ? tally.Enqueued : tally.Acked;
         string rate = $"{(jobs - _jobs) / since.TotalSeconds:N0} /s";
-        string line = $"{tally.Elapsed.TotalSeconds,5:0} s"
+        string line =
+            $"{tally.Elapsed.TotalSeconds, 5:0} s"
             + (options.Mode != BenchMode.Reschedule ? $"  enqueued {tally.Enqueued:N0}" : "")
-            + (options.Mode != BenchMode.Enqueue ? $"  done {tally.Acked:N0}" : "") + (options.Jobs is { } all ? $" of {all:N0}" : "") + $"  {rate}  slowest {tally.TakeSlowest().TotalMilliseconds:0} ms";
+            + (options.Mode != BenchMode.Enqueue ? $"  done {tally.Acked:N0}" : "")
+            + (options.Jobs is { } all ? $" of {all:N0}" : "")
+            + $"  {rate}  slowest {tally.TakeSlowest().TotalMilliseconds:0} ms";
         _shown = Stopwatch.GetTimestamp();
         _jobs = jobs;
         _line.Show(line);

@@ -22,7 +22,8 @@ internal sealed class BenchRequests
         _options = options;
 
         // The payload is a JSON string, and its quotes count toward the size.
-        _payload = $"\"{new string('x', Math.Max(0, options.PayloadBytes - 2))}\""
+        _payload =
+            $"\"{new string('x', Math.Max(0, options.PayloadBytes - 2))}\""
             + (options.RunAt is { } due ? $",\"runAt\":\"{due.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fffZ}\"" : "");
         _enqueue = EnqueueRequest(null);
         Lease = LeaseRequest("\"waitMs\":0");
@@ -59,8 +60,11 @@ internal sealed class BenchRequests
         {
             leases = leases[(at + TokenName.Length)..];
             int end = leases.IndexOf((byte)'"');
-            if (end < 0) throw new IOException("A lease response ends in the middle of a token.");
-            body.Append(jobs++ == 0 ? "{\"token\":\"" : ",{\"token\":\"").Append(Encoding.ASCII.GetString(leases[..end])).Append('"');
+            if (end < 0)
+                throw new IOException("A lease response ends in the middle of a token.");
+            body.Append(jobs++ == 0 ? "{\"token\":\"" : ",{\"token\":\"")
+                .Append(Encoding.ASCII.GetString(leases[..end]))
+                .Append('"');
             AppendDelay(body, delays);
             body.Append('}');
         }
@@ -81,18 +85,26 @@ internal sealed class BenchRequests
             body.Append('}');
         }
 
-        if (_options.Batch > 1) body.Append("]}");
+        if (_options.Batch > 1)
+            body.Append("]}");
         return Post($"/v1/queues/{_options.Queue}/jobs", body.ToString());
     }
 
     private void AppendDelay(StringBuilder body, Random? delays)
     {
-        if (delays is not null) body.Append(CultureInfo.InvariantCulture, $",\"delayMs\":{1 + delays.NextInt64(_options.DelayOverMs)}");
+        if (delays is not null)
+            body.Append(CultureInfo.InvariantCulture, $",\"delayMs\":{1 + delays.NextInt64(_options.DelayOverMs)}");
     }
 
-    private byte[] LeaseRequest(string howLong) => Post("/v1/leases", string.Create(
-        CultureInfo.InvariantCulture,
-        $"{{\"queues\":[\"{_options.Queue}\"],\"maxJobs\":{_options.Batch},\"leaseMs\":{LeaseMs},{howLong},\"worker\":\"bench\"}}"));
+    private byte[] LeaseRequest(string howLong) =>
+        Post(
+            "/v1/leases",
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{{\"queues\":[\"{_options.Queue}\"],\"maxJobs\":{_options.Batch},\"leaseMs\":{LeaseMs},{howLong},\"worker\":\"bench\"}}"
+            )
+        );
 
-    private byte[] Post(string path, string body) => HttpSocket.Request(_server, "POST", path, _options.Token, Encoding.ASCII.GetBytes(body));
+    private byte[] Post(string path, string body) =>
+        HttpSocket.Request(_server, "POST", path, _options.Token, Encoding.ASCII.GetBytes(body));
 }

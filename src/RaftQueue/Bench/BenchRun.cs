@@ -18,13 +18,19 @@ internal static class BenchRun
     {
         (Uri? leader, Uri[] members) = Find(cluster, options);
         if (!options.SpreadOverAll && leader is null)
-            throw new IOException("The cluster currently has no leader, or the leader's URL has a different scheme than --server. Use --any to connect to the given servers directly.");
+            throw new IOException(
+                "The cluster currently has no leader, or the leader's URL has a different scheme than --server. "
+                    + "Use --any to connect to the given servers directly."
+            );
         // The other members are fallbacks in case the leader fails.
         Uri[] servers = options.SpreadOverAll ? [.. options.Servers] : [leader!, .. members.Where(member => member != leader)];
         ServerLoad?[] before = await Task.WhenAll(servers.Select(options.ReadLoadAsync));
         TimeSpan ownBefore = Environment.CpuUsage.TotalTime;
         var tally = new BenchTally(options);
-        BenchConnection[] connections = [.. Enumerable.Range(0, options.Connections).Select(number => new BenchConnection(tally, options, servers, number))];
+        BenchConnection[] connections =
+        [
+            .. Enumerable.Range(0, options.Connections).Select(number => new BenchConnection(tally, options, servers, number)),
+        ];
         Run(connections, tally, new BenchProgress(tally, options), stop);
         TimeSpan own = Environment.CpuUsage.TotalTime - ownBefore;
         ServerLoad?[] after = await Task.WhenAll(servers.Select(options.ReadLoadAsync));
@@ -32,13 +38,26 @@ internal static class BenchRun
         {
             Options = options,
             Durability = cluster.Durability,
-            Target = options.SpreadOverAll ? $"{servers.Length} servers" : $"the leader {leader!.GetLeftPart(UriPartial.Authority)}",
+            Target = options.SpreadOverAll
+                ? $"{servers.Length} servers"
+                : $"the leader {leader!.GetLeftPart(UriPartial.Authority)}",
             Tally = tally,
             Enqueues = LatencyHistogram.Sum(connections.Select(connection => connection.Enqueues)),
             Leases = LatencyHistogram.Sum(connections.Select(connection => connection.Leases)),
             Acks = LatencyHistogram.Sum(connections.Select(connection => connection.Acks)),
             OwnProcessorTime = own,
-            Servers = [.. servers.Select((server, i) => new ServerUsage(server, leader is not null && servers.Contains(leader) ? server == leader : null, after[i]?.ProcessorSeconds - before[i]?.ProcessorSeconds, after[i]?.ResidentBytes))],
+            Servers =
+            [
+                .. servers.Select(
+                    (server, i) =>
+                        new ServerUsage(
+                            server,
+                            leader is not null && servers.Contains(leader) ? server == leader : null,
+                            after[i]?.ProcessorSeconds - before[i]?.ProcessorSeconds,
+                            after[i]?.ResidentBytes
+                        )
+                ),
+            ],
         };
     }
 
@@ -49,8 +68,10 @@ internal static class BenchRun
     private static (Uri? Leader, Uri[] Members) Find(ClusterInfo cluster, BenchOptions options)
     {
         ShardInfo shard = cluster.Shards[QueueName.ShardOf(Encoding.UTF8.GetBytes(options.Queue), cluster.Shards.Count).Value];
-        Dictionary<int, Uri> members = shard.Members
-            .Where(member => member.Http?.StartsWith($"{options.Servers[0].Scheme}:", StringComparison.OrdinalIgnoreCase) == true)
+        Dictionary<int, Uri> members = shard
+            .Members.Where(member =>
+                member.Http?.StartsWith($"{options.Servers[0].Scheme}:", StringComparison.OrdinalIgnoreCase) == true
+            )
             .ToDictionary(member => member.Id, member => new Uri(member.Http!));
         return (members.GetValueOrDefault(shard.Leader ?? 0), [.. members.Values]);
     }
@@ -58,11 +79,18 @@ internal static class BenchRun
     private static void Run(BenchConnection[] connections, BenchTally tally, BenchProgress progress, CancellationToken stop)
     {
         using CancellationTokenRegistration stopping = stop.Register(() => tally.Fail("stopped by a signal"));
-        Thread[] threads = [.. connections.Select((connection, i) => new Thread(connection.Run, StackBytes) { Name = $"bench {i}", IsBackground = true })];
-        foreach (Thread thread in threads) thread.Start();
+        Thread[] threads =
+        [
+            .. connections.Select(
+                (connection, i) => new Thread(connection.Run, StackBytes) { Name = $"bench {i}", IsBackground = true }
+            ),
+        ];
+        foreach (Thread thread in threads)
+            thread.Start();
         foreach (Thread thread in threads)
         {
-            while (!thread.Join(ProgressPeriod)) progress.Show();
+            while (!thread.Join(ProgressPeriod))
+                progress.Show();
         }
 
         tally.Finish();

@@ -36,7 +36,8 @@ internal sealed class BenchTally(BenchOptions options)
     /// <summary>Claims one more batch. Returns false if none is left or the time is up.</summary>
     public bool TryTakeBatch()
     {
-        if (IsOver || IsTimeUp) return false;
+        if (IsOver || IsTimeUp)
+            return false;
         return options.Jobs is not { } jobs || Interlocked.Add(ref _taken, options.Batch) <= jobs;
     }
 
@@ -47,7 +48,8 @@ internal sealed class BenchTally(BenchOptions options)
     /// <param name="stopwatchTicks">The difference between two <see cref="Stopwatch.GetTimestamp"/> values.</param>
     public void RecordDuration(long stopwatchTicks)
     {
-        if (stopwatchTicks > Volatile.Read(ref _slowest)) Volatile.Write(ref _slowest, stopwatchTicks);
+        if (stopwatchTicks > Volatile.Read(ref _slowest))
+            Volatile.Write(ref _slowest, stopwatchTicks);
     }
 
     /// <summary>Returns the duration of the slowest request since the last call.</summary>

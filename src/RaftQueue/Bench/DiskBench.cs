@@ -52,14 +52,15 @@ internal sealed class DiskBench
         table.Write(writer);
     }
 
-    public object ToJson() => new
-    {
-        writes = _writes.Count,
-        seconds = _elapsed.TotalSeconds,
-        p50Ms = _writes.PercentileMs(0.5),
-        p90Ms = _writes.PercentileMs(0.9),
-        p99Ms = _writes.PercentileMs(0.99),
-        p999Ms = _writes.PercentileMs(0.999),
-        maxMs = _writes.MaxMs,
-    };
+    public object ToJson() =>
+        new
+        {
+            writes = _writes.Count,
+            seconds = _elapsed.TotalSeconds,
+            p50Ms = _writes.PercentileMs(0.5),
+            p90Ms = _writes.PercentileMs(0.9),
+            p99Ms = _writes.PercentileMs(0.99),
+            p999Ms = _writes.PercentileMs(0.999),
+            maxMs = _writes.MaxMs,
+        };
 }

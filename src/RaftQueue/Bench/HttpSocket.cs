@@ -40,7 +40,8 @@ internal sealed class HttpSocket : IDisposable
         {
             socket.Connect(server.Host, server.Port);
             _stream = new NetworkStream(socket, ownsSocket: true);
-            if (server.Scheme == "https") _stream = Secure(_stream, server.Host, trust);
+            if (server.Scheme == "https")
+                _stream = Secure(_stream, server.Host, trust);
         }
         catch
         {
@@ -59,14 +60,28 @@ internal sealed class HttpSocket : IDisposable
 
     /// <summary>Encodes a request, which can be sent on any connection to the server.</summary>
     public static byte[] Request(
-        Uri server, string method, string path, string? token, ReadOnlySpan<byte> body, string? idempotencyKey = null, string? traceParent = null)
+        Uri server,
+        string method,
+        string path,
+        string? token,
+        ReadOnlySpan<byte> body,
+        string? idempotencyKey = null,
+        string? traceParent = null
+    )
     {
-        string head = $"{method} {path} HTTP/1.1\r\nHost: {server.Authority}\r\n"
+        string head =
+            $"{method} {path} HTTP/1.1\r\nHost: {server.Authority}\r\n"
             + (token is null ? "" : $"Authorization: Bearer {token}\r\n")
             + (idempotencyKey is null ? "" : $"Idempotency-Key: {idempotencyKey}\r\n")
             + (traceParent is null ? "" : $"traceparent: {traceParent}\r\n")
-            + (body.IsEmpty ? "\r\n" : string.Create(
-                CultureInfo.InvariantCulture, $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n"));
+            + (
+                body.IsEmpty
+                    ? "\r\n"
+                    : string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n"
+                    )
+            );
         return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
@@ -79,13 +94,15 @@ internal sealed class HttpSocket : IDisposable
         _stream.Write(request);
         _received = 0;
         int headLength;
-        while ((headLength = _buffer.AsSpan(0, _received).IndexOf("\r\n\r\n"u8)) < 0) Receive();
+        while ((headLength = _buffer.AsSpan(0, _received).IndexOf("\r\n\r\n"u8)) < 0)
+            Receive();
         _headLength = headLength + 2;
         ReadOnlySpan<byte> head = Head;
         int status = Status(head);
         _bodyLength = Length(head);
         _bodyStart = headLength + 4;
-        while (_received < _bodyStart + _bodyLength) Receive();
+        while (_received < _bodyStart + _bodyLength)
+            Receive();
         return status;
     }
 
@@ -107,21 +124,26 @@ internal sealed class HttpSocket : IDisposable
 
     private void Receive()
     {
-        if (_received == _buffer.Length) Array.Resize(ref _buffer, 2 * _buffer.Length);
+        if (_received == _buffer.Length)
+            Array.Resize(ref _buffer, 2 * _buffer.Length);
         int count = _stream.Read(_buffer.AsSpan(_received));
-        if (count == 0) throw new IOException("The server closed the connection.");
+        if (count == 0)
+            throw new IOException("The server closed the connection.");
         _received += count;
     }
 
     private static int Status(ReadOnlySpan<byte> head) =>
-        head.Length > 12 && head.StartsWith("HTTP/1.1 "u8) && int.TryParse(head.Slice(9, 3), CultureInfo.InvariantCulture, out int status)
+        head.Length > 12
+        && head.StartsWith("HTTP/1.1 "u8)
+        && int.TryParse(head.Slice(9, 3), CultureInfo.InvariantCulture, out int status)
             ? status
             : throw new IOException("The response is not HTTP/1.1.");
 
     private static int Length(ReadOnlySpan<byte> head)
     {
         int at = head.IndexOf(LengthHeader);
-        if (at < 0) throw new IOException("The response has no Content-Length.");
+        if (at < 0)
+            throw new IOException("The response has no Content-Length.");
         ReadOnlySpan<byte> rest = head[(at + LengthHeader.Length)..];
         return int.TryParse(rest[..rest.IndexOf("\r\n"u8)], CultureInfo.InvariantCulture, out int length) && length >= 0
             ? length

@@ -31,7 +31,8 @@ internal sealed class LatencyHistogram
         var sum = new LatencyHistogram();
         foreach (LatencyHistogram part in parts)
         {
-            for (int i = 0; i < sum._buckets.Length; i++) sum._buckets[i] += part._buckets[i];
+            for (int i = 0; i < sum._buckets.Length; i++)
+                sum._buckets[i] += part._buckets[i];
             sum.MaxMs = Math.Max(sum.MaxMs, part.MaxMs);
             sum.Count += part.Count;
         }
@@ -45,16 +46,29 @@ internal sealed class LatencyHistogram
     {
         long left = (long)Math.Ceiling(Count * quantile);
         int bucket = 0;
-        while ((left -= _buckets[bucket]) > 0) bucket++;
+        while ((left -= _buckets[bucket]) > 0)
+            bucket++;
         return Math.Min(MaxMs, Math.Round(Math.Pow(2, (bucket + 1) / BucketsPerDoubling) / 1e6, 4));
     }
 
     /// <summary>Returns the table cells for COUNT, PER SECOND, P50 ms, P90 ms, P99 ms, P99.9 ms and MAX ms.</summary>
     public Cell[] Cells(TimeSpan elapsed) =>
-    [
-        $"{Count:N0}", $"{Count / elapsed.TotalSeconds:N0}",
-        .. new[] { PercentileMs(0.5), PercentileMs(0.9), PercentileMs(0.99), PercentileMs(0.999), MaxMs }.Select(ms => new Cell($"{ms:0.00}")),
-    ];
+        [
+            $"{Count:N0}",
+            $"{Count / elapsed.TotalSeconds:N0}",
+            .. new[] { PercentileMs(0.5), PercentileMs(0.9), PercentileMs(0.99), PercentileMs(0.999), MaxMs }.Select(
+                ms => new Cell($"{ms:0.00}")
+            ),
+        ];
 
-    public object ToJson() => new { count = Count, p50Ms = PercentileMs(0.5), p90Ms = PercentileMs(0.9), p99Ms = PercentileMs(0.99), p999Ms = PercentileMs(0.999), maxMs = MaxMs };
+    public object ToJson() =>
+        new
+        {
+            count = Count,
+            p50Ms = PercentileMs(0.5),
+            p90Ms = PercentileMs(0.9),
+            p99Ms = PercentileMs(0.99),
+            p999Ms = PercentileMs(0.999),
+            maxMs = MaxMs,
+        };
 }

@@ -14,7 +14,9 @@ internal sealed record ServerLoad(double ProcessorSeconds, double ResidentBytes)
         string metrics = await client.GetMetricsAsync();
         return new ServerLoad(Sum("dotnet_process_cpu_time_seconds_total"), Sum("dotnet_process_memory_working_set_bytes"));
 
-        double Sum(string name) => Regex.Matches(metrics, $@"^{name}(\{{.*\}})? (?<value>[^ \n]+)", RegexOptions.Multiline, TimeSpan.FromSeconds(1))
-            .Sum(line => double.Parse(line.Groups["value"].ValueSpan, CultureInfo.InvariantCulture));
+        double Sum(string name) =>
+            Regex
+                .Matches(metrics, $@"^{name}(\{{.*\}})? (?<value>[^ \n]+)", RegexOptions.Multiline, TimeSpan.FromSeconds(1))
+                .Sum(line => double.Parse(line.Groups["value"].ValueSpan, CultureInfo.InvariantCulture));
     }
 }

@@ -23,15 +23,22 @@ internal static class BenchDiskCommand
             DefaultValueFactory = _ => 5,
         };
         var json = new Option<bool>("--json") { Description = "Print the result as one JSON object." };
-        var command = new Command("disk", "Measure the latency of small durable writes (4 KiB and fdatasync) in a directory.") { directory, seconds, json };
+        var command = new Command("disk", "Measure the latency of small durable writes (4 KiB and fdatasync) in a directory.")
+        {
+            directory,
+            seconds,
+            json,
+        };
         command.SetAction(parsed => Run(parsed.GetValue(directory)!, parsed.GetValue(seconds), parsed.GetValue(json)));
         return command;
     }
 
     private static int Run(string directory, double seconds, bool json)
     {
-        if (!Directory.Exists(directory)) throw new UsageException($"directory \"{directory}\" does not exist.");
-        if (seconds is not (> 0 and <= 86_400)) throw new UsageException($"--seconds is {seconds}; it must be greater than 0 and at most 86400.");
+        if (!Directory.Exists(directory))
+            throw new UsageException($"directory \"{directory}\" does not exist.");
+        if (seconds is not (> 0 and <= 86_400))
+            throw new UsageException($"--seconds is {seconds}; it must be greater than 0 and at most 86400.");
         var bench = new DiskBench();
         using var signals = new StopSignals();
         try
@@ -43,8 +50,10 @@ internal static class BenchDiskCommand
             return ExitCode.Fail(exception.Message);
         }
 
-        if (json) JsonLine.Write(bench.ToJson());
-        else bench.WriteTo(Console.Out);
+        if (json)
+            JsonLine.Write(bench.ToJson());
+        else
+            bench.WriteTo(Console.Out);
         return ExitCode.Success;
     }
 }

@@ -15,18 +15,29 @@ internal static class CheckCommand
     {
         var directory = new Argument<string>("DIR") { Description = "The data directory of a stopped node, or a backup file." };
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
-        var command = new Command("check", "Verify a backup, or every checksum in a data directory (log, hard state and checkpoints), offline.") { directory, json };
+        var command = new Command(
+            "check",
+            "Verify a backup, or every checksum in a data directory (log, hard state and checkpoints), offline."
+        )
+        {
+            directory,
+            json,
+        };
         command.SetAction(parsed => Run(parsed.GetValue(directory)!, parsed.GetValue(json)));
         return command;
     }
 
     private static int Run(string directory, bool json)
     {
-        if (File.Exists(directory)) return CheckBackup(directory, json);
-        if (!Directory.Exists(directory)) throw new UsageException($"directory \"{directory}\" does not exist.");
+        if (File.Exists(directory))
+            return CheckBackup(directory, json);
+        if (!Directory.Exists(directory))
+            throw new UsageException($"directory \"{directory}\" does not exist.");
         CheckReport report = DirectoryCheck.Check(SystemDisk.Create(), directory, Console.Error.WriteLine);
-        foreach (string note in report.Notes) Report("note", note, json);
-        foreach (string problem in report.Problems) Report("problem", problem, json);
+        foreach (string note in report.Notes)
+            Report("note", note, json);
+        foreach (string problem in report.Problems)
+            Report("problem", problem, json);
         Report("result", report.IsHealthy ? "sound" : Words.Count(report.Problems.Count, "problem"), json);
         return report.IsHealthy ? ExitCode.Success : ExitCode.Failed;
     }
@@ -36,7 +47,11 @@ internal static class CheckCommand
         try
         {
             using BackupFile backup = BackupFile.Open(file);
-            Report("note", $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}", json);
+            Report(
+                "note",
+                $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}",
+                json
+            );
             Report("result", "sound", json);
             return ExitCode.Success;
         }
@@ -50,7 +65,9 @@ internal static class CheckCommand
 
     private static void Report(string kind, string text, bool json)
     {
-        if (json) JsonLine.Write(new JsonObject { [kind] = text });
-        else Colored.WriteLine(Console.Out, "", $"{kind}:", kind == "problem" ? ConsoleColor.Red : null, $" {text}");
+        if (json)
+            JsonLine.Write(new JsonObject { [kind] = text });
+        else
+            Colored.WriteLine(Console.Out, "", $"{kind}:", kind == "problem" ? ConsoleColor.Red : null, $" {text}");
     }
 }

@@ -23,16 +23,20 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         var command = new Command(name, description);
         foreach (Symbol symbol in symbols)
         {
-            if (symbol is Argument argument) command.Add(argument);
-            else command.Add((Option)symbol);
+            if (symbol is Argument argument)
+                command.Add(argument);
+            else
+                command.Add((Option)symbol);
         }
 
         settings.AddTo(command);
-        command.SetAction(async (parsed, _) =>
-        {
-            using RaftQueueClient client = settings.Connect(parsed);
-            return await run(new ClientCommand(parsed, client, settings.IsJson(parsed)) { Settings = settings });
-        });
+        command.SetAction(
+            async (parsed, _) =>
+            {
+                using RaftQueueClient client = settings.Connect(parsed);
+                return await run(new ClientCommand(parsed, client, settings.IsJson(parsed)) { Settings = settings });
+            }
+        );
         return command;
     }
 
@@ -42,7 +46,8 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     public async Task<T?> QueryNodeAsync<T>(string? http, Func<RaftQueueClient, Task<T>> query)
         where T : class
     {
-        if (!Uri.TryCreate(http, UriKind.Absolute, out Uri? address)) return null;
+        if (!Uri.TryCreate(http, UriKind.Absolute, out Uri? address))
+            return null;
         using RaftQueueClient client = Settings.ConnectTo(address, Parsed);
         try
         {
@@ -60,8 +65,10 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write, TimeSpan wait = default)
     {
         using JsonDocument response = await Client.GetJsonAsync(path, wait);
-        if (IsJson) JsonLine.Write(response.RootElement);
-        else write(response.Deserialize(type)!);
+        if (IsJson)
+            JsonLine.Write(response.RootElement);
+        else
+            write(response.Deserialize(type)!);
         return ExitCode.Success;
     }
 
@@ -74,8 +81,11 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         while (cursor is not null)
         {
             using JsonDocument page = await Client.GetJsonAsync(path + cursor);
-            foreach (JsonElement item in page.RootElement.GetProperty(member).EnumerateArray()) yield return item;
-            cursor = page.RootElement.TryGetProperty("next", out JsonElement next) ? "&cursor=" + Uri.EscapeDataString(next.GetString()!) : null;
+            foreach (JsonElement item in page.RootElement.GetProperty(member).EnumerateArray())
+                yield return item;
+            cursor = page.RootElement.TryGetProperty("next", out JsonElement next)
+                ? "&cursor=" + Uri.EscapeDataString(next.GetString()!)
+                : null;
         }
     }
 
@@ -85,8 +95,10 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     public async Task<int> ShowListAsync<T>(string path, string member, JsonTypeInfo<T> type, Action<IReadOnlyList<T>> write)
     {
         List<JsonElement> items = await ListAsync(path + "?limit=1000", member).Select(item => item.Clone()).ToListAsync();
-        if (IsJson) items.ForEach(JsonLine.Write);
-        else write([.. items.Select(item => item.Deserialize(type)!)]);
+        if (IsJson)
+            items.ForEach(JsonLine.Write);
+        else
+            write([.. items.Select(item => item.Deserialize(type)!)]);
         return ExitCode.Success;
     }
 }

@@ -13,9 +13,12 @@ internal sealed class ClientSettings
     /// <summary>The hint that is shown for a 401 response.</summary>
     public const string TokenHint = "pass the cluster's token with --token or RAFTQUEUE_TOKEN";
 
-    private const string CertificateHint = "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
+    private const string CertificateHint =
+        "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
 
-    private const string UnreachableHint = "is a cluster running at that address? Start a local one with 'raftqueue dev', or set the address with --server or RAFTQUEUE_SERVER";
+    private const string UnreachableHint =
+        "is a cluster running at that address? Start a local one with 'raftqueue dev', "
+        + "or set the address with --server or RAFTQUEUE_SERVER";
 
     public const string DefaultServers = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003";
 
@@ -30,19 +33,25 @@ internal sealed class ClientSettings
 
     private readonly Option<string?> _server = new("--server")
     {
-        Description = $"Comma-separated node addresses. Can also be set with RAFTQUEUE_SERVER. Default: the addresses of 'raftqueue dev', {DefaultServers}.",
+        Description =
+            $"Comma-separated node addresses. Can also be set with RAFTQUEUE_SERVER. Default: "
+            + $"the addresses of 'raftqueue dev', {DefaultServers}.",
         HelpName = "URL[,URL…]",
     };
 
     private readonly Option<string?> _token = new("--token")
     {
-        Description = "The cluster's admin token, if it requires one. Prefer RAFTQUEUE_TOKEN, because other users of this machine can read command lines.",
+        Description =
+            "The cluster's admin token, if it requires one. Prefer RAFTQUEUE_TOKEN, "
+            + "because other users of this machine can read command lines.",
         HelpName = "TOKEN",
     };
 
     private readonly Option<string?> _ca = new("--ca")
     {
-        Description = "For HTTPS, a PEM file with the CA certificate that issued the nodes' certificates, if this machine does not trust it. Can also be set with RAFTQUEUE_CA.",
+        Description =
+            "For HTTPS, a PEM file with the CA certificate that issued the nodes' certificates, "
+            + "if this machine does not trust it. Can also be set with RAFTQUEUE_CA.",
         HelpName = "FILE",
     };
 
@@ -75,7 +84,13 @@ internal sealed class ClientSettings
     public RaftQueueClient Connect(ParseResult parsed)
     {
         RaftQueueClientOptions options = Options(Servers(parsed), parsed);
-        return new RaftQueueClient(options with { RetryFor = RestartTime, OnNoResponse = error => ReportNoResponse(options.Servers, error) });
+        return new RaftQueueClient(
+            options with
+            {
+                RetryFor = RestartTime,
+                OnNoResponse = error => ReportNoResponse(options.Servers, error),
+            }
+        );
     }
 
     /// <summary>Creates a client that does not report outages, for callers that do so themselves.</summary>
@@ -86,7 +101,12 @@ internal sealed class ClientSettings
         new(Options([server], parsed) with { RequestTimeout = TimeSpan.FromSeconds(1), RetryFor = TimeSpan.Zero });
 
     private RaftQueueClientOptions Options(IReadOnlyList<Uri> servers, ParseResult parsed) =>
-        new() { Servers = servers, Token = Token(parsed), CertificateAuthorities = Authorities(parsed) };
+        new()
+        {
+            Servers = servers,
+            Token = Token(parsed),
+            CertificateAuthorities = Authorities(parsed),
+        };
 
     /// <summary>Returns the server addresses, of which there is at least one.</summary>
     /// <exception cref="UsageException">An address is invalid.</exception>
@@ -98,14 +118,17 @@ internal sealed class ClientSettings
     public string? Token(ParseResult parsed)
     {
         string? token = parsed.GetValue(_token) ?? FromEnvironment("RAFTQUEUE_TOKEN");
-        return token is null || token.All(static character => character is > ' ' and <= '~') ? token : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
+        return token is null || token.All(static character => character is > ' ' and <= '~')
+            ? token
+            : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
     }
 
     /// <summary>Returns the trusted CA certificates, or null to use the system's trust store.</summary>
     /// <exception cref="UsageException">The file contains no certificate.</exception>
     public X509Certificate2Collection? Authorities(ParseResult parsed)
     {
-        if ((parsed.GetValue(_ca) ?? FromEnvironment("RAFTQUEUE_CA")) is not { } file) return null;
+        if ((parsed.GetValue(_ca) ?? FromEnvironment("RAFTQUEUE_CA")) is not { } file)
+            return null;
         var authorities = new X509Certificate2Collection();
         try
         {
@@ -116,29 +139,34 @@ internal sealed class ClientSettings
             throw new UsageException($"cannot read the --ca file \"{file}\": {exception.Message}");
         }
 
-        return authorities.Count > 0 ? authorities : throw new UsageException($"the --ca file \"{file}\" contains no PEM certificate.");
+        return authorities.Count > 0
+            ? authorities
+            : throw new UsageException($"the --ca file \"{file}\" contains no PEM certificate.");
     }
 
     /// <summary>Returns advice on how to resolve a failure, or null if there is none.</summary>
-    public static string? HintFor(RaftQueueException? exception) => exception?.Code switch
-    {
-        "unauthorized" => TokenHint,
-        "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
-        _ => null,
-    };
+    public static string? HintFor(RaftQueueException? exception) =>
+        exception?.Code switch
+        {
+            "unauthorized" => TokenHint,
+            "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
+            _ => null,
+        };
 
     private void ReportNoResponse(IReadOnlyList<Uri> servers, RaftQueueException? error)
     {
         lock (_lock)
         {
             long now = Environment.TickCount64;
-            if (now - _reportedAt < ReportIntervalMs) return;
+            if (now - _reportedAt < ReportIntervalMs)
+                return;
             _reportedAt = now;
         }
 
         string problem = error?.Message ?? $"no response yet from {string.Join(", ", servers)}";
         Colored.WriteError($"{problem}; still trying");
-        if (HintFor(error) is { } hint) Colored.WriteError($"{hint}");
+        if (HintFor(error) is { } hint)
+            Colored.WriteError($"{hint}");
     }
 
     private static List<Uri> Parse(string text)
@@ -157,5 +185,6 @@ internal sealed class ClientSettings
         return servers.Count > 0 ? servers : throw new UsageException("--server must contain at least one address.");
     }
 
-    private static string? FromEnvironment(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? FromEnvironment(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }

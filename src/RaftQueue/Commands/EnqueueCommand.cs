@@ -8,7 +8,10 @@ namespace RaftQueue.Commands;
 /// <summary>Enqueues one job, or one job for each line of standard input.</summary>
 internal static class EnqueueCommand
 {
-    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue. It is created if it does not exist." };
+    private static readonly Argument<string> Queue = new("QUEUE")
+    {
+        Description = "The queue. It is created if it does not exist.",
+    };
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
     {
@@ -16,14 +19,23 @@ internal static class EnqueueCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    internal static readonly Option<bool> Text = new("--text") { Description = "Treat the payload as a plain string instead of JSON." };
+    internal static readonly Option<bool> Text = new("--text")
+    {
+        Description = "Treat the payload as a plain string instead of JSON.",
+    };
 
     internal static readonly Option<TimeSpan?> Delay = Durations.Option("--delay", "5m", "Make the job due after this delay.");
 
     private static readonly Option<DateTimeOffset?> RunAt = Times.Option(
-        "--run-at", "Make the job due at this time (RFC 3339; UTC if there is no offset).");
+        "--run-at",
+        "Make the job due at this time (RFC 3339; UTC if there is no offset)."
+    );
 
-    internal static readonly Option<int?> Priority = new("--priority") { Description = "Priority from 0 to 9. Higher priorities run first.", HelpName = "N" };
+    internal static readonly Option<int?> Priority = new("--priority")
+    {
+        Description = "Priority from 0 to 9. Higher priorities run first.",
+        HelpName = "N",
+    };
 
     private static readonly Option<string?> UniqueKey = new("--unique-key")
     {
@@ -31,19 +43,43 @@ internal static class EnqueueCommand
         HelpName = "KEY",
     };
 
-    private static readonly Option<string?> Group = new("--group") { Description = "The job's group. Jobs in the same group run one at a time, in order.", HelpName = "NAME" };
+    private static readonly Option<string?> Group = new("--group")
+    {
+        Description = "The job's group. Jobs in the same group run one at a time, in order.",
+        HelpName = "NAME",
+    };
 
-    private static readonly Option<string[]> Limits = new("--limit") { Description = "A named limit that applies to the job. Can be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Limits = new("--limit")
+    {
+        Description = "A named limit that applies to the job. Can be repeated.",
+        HelpName = "NAME",
+    };
 
-    private static readonly Option<string[]> DependsOn = new("--depends-on") { Description = "The id of a job that must succeed first. Can be repeated.", HelpName = "ID" };
+    private static readonly Option<string[]> DependsOn = new("--depends-on")
+    {
+        Description = "The id of a job that must succeed first. Can be repeated.",
+        HelpName = "ID",
+    };
 
     internal static readonly Option<string?> Type = new("--type") { Description = "The job type.", HelpName = "TYPE" };
 
-    private static readonly Option<string[]> Tags = new("--tag") { Description = "A tag for the job. Can be repeated.", HelpName = "TAG" };
+    private static readonly Option<string[]> Tags = new("--tag")
+    {
+        Description = "A tag for the job. Can be repeated.",
+        HelpName = "TAG",
+    };
 
-    internal static readonly Option<int?> MaxAttempts = new("--max-attempts") { Description = "Maximum number of attempts before the job is marked dead.", HelpName = "N" };
+    internal static readonly Option<int?> MaxAttempts = new("--max-attempts")
+    {
+        Description = "Maximum number of attempts before the job is marked dead.",
+        HelpName = "N",
+    };
 
-    private static readonly Option<long> Skip = new("--skip") { Description = "With -, skip this many input lines, to resume after a failure.", HelpName = "N" };
+    private static readonly Option<long> Skip = new("--skip")
+    {
+        Description = "With -, skip this many input lines, to resume after a failure.",
+        HelpName = "N",
+    };
 
     private static readonly Option<string?> IdempotencyKey = new("--idempotency-key")
     {
@@ -52,11 +88,35 @@ internal static class EnqueueCommand
     };
 
     private static readonly Option<TimeSpan?> Wait = Durations.Option(
-        "--wait", "30s", "How long to wait for space if the queue is full and has onFull: wait. Default: 10s. Maximum: 1m.");
+        "--wait",
+        "30s",
+        "How long to wait for space if the queue is full and has onFull: wait. Default: 10s. Maximum: 1m."
+    );
 
-    public static Command Build() => ClientCommand.Build(
-        "enqueue", "Enqueue a job, or one job per line of standard input.",
-        [Queue, Payload, Text, Delay, RunAt, Priority, UniqueKey, Group, Limits, DependsOn, Type, Tags, MaxAttempts, Skip, IdempotencyKey, Wait], RunAsync);
+    public static Command Build() =>
+        ClientCommand.Build(
+            "enqueue",
+            "Enqueue a job, or one job per line of standard input.",
+            [
+                Queue,
+                Payload,
+                Text,
+                Delay,
+                RunAt,
+                Priority,
+                UniqueKey,
+                Group,
+                Limits,
+                DependsOn,
+                Type,
+                Tags,
+                MaxAttempts,
+                Skip,
+                IdempotencyKey,
+                Wait,
+            ],
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
@@ -67,8 +127,19 @@ internal static class EnqueueCommand
         string? key = parsed.GetValue(IdempotencyKey);
         if (payload == "-")
         {
-            if (template.Unique is not null) throw new UsageException("--unique-key cannot be used with -, because all lines would be deduplicated into one job.");
-            var lines = new LineEnqueue(run.Client, queue, template, parsed.GetValue(Text), run.IsJson, key, parsed.GetValue(Wait));
+            if (template.Unique is not null)
+                throw new UsageException(
+                    "--unique-key cannot be used with -, because all lines would be deduplicated into one job."
+                );
+            var lines = new LineEnqueue(
+                run.Client,
+                queue,
+                template,
+                parsed.GetValue(Text),
+                run.IsJson,
+                key,
+                parsed.GetValue(Wait)
+            );
             return await lines.RunAsync(Console.OpenStandardInput(), parsed.GetValue(Skip));
         }
 
@@ -81,14 +152,26 @@ internal static class EnqueueCommand
     public static void Write(EnqueuedJob job, bool json)
     {
         bool? replaced = job.Duplicate ? job.Replaced : null;
-        if (json) JsonLine.Write(new { id = job.Id, state = job.State.ToString().ToLowerInvariant(), duplicate = job.Duplicate ? true : (bool?)null, replaced });
-        else Console.Out.WriteLine(job.Id + (job.Duplicate ? " duplicate" : "") + (replaced == true ? ", replaced" : ""));
+        if (json)
+            JsonLine.Write(
+                new
+                {
+                    id = job.Id,
+                    state = job.State.ToString().ToLowerInvariant(),
+                    duplicate = job.Duplicate ? true : (bool?)null,
+                    replaced,
+                }
+            );
+        else
+            Console.Out.WriteLine(job.Id + (job.Duplicate ? " duplicate" : "") + (replaced == true ? ", replaced" : ""));
     }
 
     private static NewJob Template(ParseResult parsed)
     {
-        if (parsed.GetValue(Delay) is not null && parsed.GetValue(RunAt) is not null) throw new UsageException("--delay and --run-at cannot be used together.");
-        if (parsed.GetValue(Skip) < 0) throw new UsageException($"--skip is {parsed.GetValue(Skip)}; it must be at least 0.");
+        if (parsed.GetValue(Delay) is not null && parsed.GetValue(RunAt) is not null)
+            throw new UsageException("--delay and --run-at cannot be used together.");
+        if (parsed.GetValue(Skip) < 0)
+            throw new UsageException($"--skip is {parsed.GetValue(Skip)}; it must be at least 0.");
         return new NewJob
         {
             Delay = parsed.GetValue(Delay),

@@ -8,13 +8,19 @@ namespace RaftQueue.Commands;
 /// <summary>Streams job state changes.</summary>
 internal static class EventsCommand
 {
-    private static readonly Argument<string?> Queue = new("QUEUE") { Description = "Show only events of this queue.", Arity = ArgumentArity.ZeroOrOne };
+    private static readonly Argument<string?> Queue = new("QUEUE")
+    {
+        Description = "Show only events of this queue.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
 
-    public static Command Build() => ClientCommand.Build("events", "Stream job state changes until Ctrl-C is pressed.", [Queue], RunAsync);
+    public static Command Build() =>
+        ClientCommand.Build("events", "Stream job state changes until Ctrl-C is pressed.", [Queue], RunAsync);
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
-        await foreach (JobEvent jobEvent in run.Client.WatchAsync(run.Parsed.GetValue(Queue))) Write(jobEvent, run.IsJson);
+        await foreach (JobEvent jobEvent in run.Client.WatchAsync(run.Parsed.GetValue(Queue)))
+            Write(jobEvent, run.IsJson);
         return ExitCode.Success;
     }
 
@@ -28,7 +34,21 @@ internal static class EventsCommand
 
         string? from = jobEvent.From?.ToString().ToLowerInvariant();
         string? to = jobEvent.To?.ToString().ToLowerInvariant();
-        if (isJson) JsonLine.Write(new { job = jobEvent.Job, queue = jobEvent.Queue, from, to, at = Times.Text(jobEvent.At) });
-        else Console.Out.WriteLine($"{jobEvent.At.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {jobEvent.Queue}  {jobEvent.Job}  {from ?? "new"} → {to ?? "deleted"}");
+        if (isJson)
+            JsonLine.Write(
+                new
+                {
+                    job = jobEvent.Job,
+                    queue = jobEvent.Queue,
+                    from,
+                    to,
+                    at = Times.Text(jobEvent.At),
+                }
+            );
+        else
+            Console.Out.WriteLine(
+                $"{jobEvent.At.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {jobEvent.Queue}  "
+                    + $"{jobEvent.Job}  {from ?? "new"} → {to ?? "deleted"}"
+            );
     }
 }

@@ -21,20 +21,30 @@ internal static class HealthCommand
         var json = new Option<bool>("--json") { Description = "Print the result as one JSON object." };
         access.AddAuthenticationTo(command);
         command.Add(json);
-        command.SetAction(async (parsed, _) =>
-        {
-            if (!Uri.TryCreate(parsed.GetValue(url), UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
+        command.SetAction(
+            async (parsed, _) =>
             {
-                throw new UsageException($"\"{parsed.GetValue(url)}\" is not a valid URL; expected an address such as http://127.0.0.1:8080.");
-            }
+                if (
+                    !Uri.TryCreate(parsed.GetValue(url), UriKind.Absolute, out Uri? address)
+                    || address.Scheme is not ("http" or "https")
+                )
+                {
+                    throw new UsageException(
+                        $"\"{parsed.GetValue(url)}\" is not a valid URL; expected an address such as http://127.0.0.1:8080."
+                    );
+                }
 
-            using HttpClient http = Connect(access.Authorities(parsed));
-            if (access.Token(parsed) is { } token) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
-            (bool isReady, string answer) = await ProbeAsync(http, address);
-            if (parsed.GetValue(json)) JsonLine.Write(new { ready = isReady, answer });
-            else Console.Out.WriteLine(answer);
-            return isReady ? ExitCode.Success : ExitCode.Failed;
-        });
+                using HttpClient http = Connect(access.Authorities(parsed));
+                if (access.Token(parsed) is { } token)
+                    http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+                (bool isReady, string answer) = await ProbeAsync(http, address);
+                if (parsed.GetValue(json))
+                    JsonLine.Write(new { ready = isReady, answer });
+                else
+                    Console.Out.WriteLine(answer);
+                return isReady ? ExitCode.Success : ExitCode.Failed;
+            }
+        );
         return command;
     }
 
@@ -48,8 +58,13 @@ internal static class HealthCommand
         {
             Uri target = address.AbsolutePath == "/" ? new Uri(address, "/healthz/ready") : address;
             using HttpResponseMessage response = await http.GetAsync(target);
-            if (response.IsSuccessStatusCode) return (true, "ready");
-            return (false, $"not ready: {(int)response.StatusCode}{(response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "")}");
+            if (response.IsSuccessStatusCode)
+                return (true, "ready");
+            return (
+                false,
+                $"not ready: "
+                    + $"{(int)response.StatusCode}{(response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "")}"
+            );
         }
         catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {

@@ -20,7 +20,8 @@ internal static class OperationCommand
                 return await run.ShowAsync($"v1/operations/{id}", ClientJson.Default.OperationInfo, Write);
             }
 
-            if (progress.IsDue) progress.Show($"{Words.Count(operation.Changed, "job")} …");
+            if (progress.IsDue)
+                progress.Show($"{Words.Count(operation.Changed, "job")} …");
             await Task.Delay(PollInterval);
         }
 
@@ -29,5 +30,8 @@ internal static class OperationCommand
     }
 
     private static void Write(OperationInfo operation) =>
-        Console.Out.WriteLine(Words.Count(operation.Changed, "job") + (operation.Skipped > 0 ? $", {operation.Skipped} skipped because their unique key is in use" : ""));
+        Console.Out.WriteLine(
+            Words.Count(operation.Changed, "job")
+                + (operation.Skipped > 0 ? $", {operation.Skipped} skipped because their unique key is in use" : "")
+        );
 }

@@ -20,15 +20,21 @@ internal static class RaftQueueCommand
         int dashes = args is ["work", ..] ? Array.IndexOf(args, "--") : -1;
         string[] childCommand = dashes < 0 ? [] : args[(dashes + 1)..];
         string[] own = dashes < 0 ? args : args[..dashes];
-        if (own is ["help", .. string[] about]) own = [.. about, "--help"];
+        if (own is ["help", .. string[] about])
+            own = [.. about, "--help"];
 
         // The server parses its own settings, because an option such as `--RaftQueue:NodeId=2` cannot be declared here.
         bool asksForHelp = own.Any(arg => arg is "-h" or "-?" or "--help");
-        if (own is ["serve", ..] && !asksForHelp) return await ServeCommand.RunAsync(own[1..]);
-        if (own is ["restore", [not '-', ..] file, .. string[] settings] && !asksForHelp) return RaftQueueRestore.Run(file, settings);
+        if (own is ["serve", ..] && !asksForHelp)
+            return await ServeCommand.RunAsync(own[1..]);
+        if (own is ["restore", [not '-', ..] file, .. string[] settings] && !asksForHelp)
+            return RaftQueueRestore.Run(file, settings);
 
         RootCommand root = Build(childCommand);
-        ParseResult parsed = root.Parse([.. WithEmptyValues(own)], new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });
+        ParseResult parsed = root.Parse(
+            [.. WithEmptyValues(own)],
+            new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null }
+        );
         if (parsed.Errors.Count > 0)
         {
             ParseErrorReporter.Report(parsed);
@@ -45,14 +51,21 @@ internal static class RaftQueueCommand
     private static IEnumerable<string> WithEmptyValues(string[] args)
     {
         int end = Array.IndexOf(args, "--") is var dashes and >= 0 ? dashes : args.Length;
-        return args.SelectMany((arg, i) => i < end && arg is ['-', _, .., '=' or ':'] && arg.IndexOfAny(['=', ':']) == arg.Length - 1 ? new[] { arg[..^1], "" } : [arg]);
+        return args.SelectMany(
+            (arg, i) =>
+                i < end && arg is ['-', _, .., '=' or ':'] && arg.IndexOfAny(['=', ':']) == arg.Length - 1
+                    ? new[] { arg[..^1], "" }
+                    : [arg]
+        );
     }
 
     private static async Task<int> InvokeAsync(ParseResult parsed)
     {
         try
         {
-            return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
+            return await parsed.InvokeAsync(
+                new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }
+            );
         }
         catch (UsageException exception)
         {
@@ -63,7 +76,8 @@ internal static class RaftQueueCommand
         {
             return Report(exception);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or OperationCanceledException or Win32Exception)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or OperationCanceledException or Win32Exception)
         {
             return ExitCode.Fail(exception.Message);
         }
@@ -73,8 +87,10 @@ internal static class RaftQueueCommand
     public static int Report(RaftQueueException exception)
     {
         Colored.WriteError($"{exception.Code}: {exception.Message.ReplaceLineEndings(" ")}");
-        if (ClientSettings.HintFor(exception) is { } hint) Colored.WriteError(hint);
-        if (!exception.IsOutcomeUnknown) return exception.Code == "invalid_request" ? ExitCode.UsageError : ExitCode.Failed;
+        if (ClientSettings.HintFor(exception) is { } hint)
+            Colored.WriteError(hint);
+        if (!exception.IsOutcomeUnknown)
+            return exception.Code == "invalid_request" ? ExitCode.UsageError : ExitCode.Failed;
         Colored.WriteError("the request may or may not have taken effect.");
         return ExitCode.OutcomeUnknown;
     }

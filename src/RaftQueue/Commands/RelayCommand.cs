@@ -15,13 +15,19 @@ internal static class RelayCommand
 
     private static readonly Argument<string?> Database = new("DATABASE")
     {
-        Description = $"The database that holds the outbox: postgres://USER:PASSWORD@HOST/NAME or mysql://… Prefer {Variable}, because other users of this machine can read command lines.",
+        Description =
+            $"The database that holds the outbox: postgres://USER:PASSWORD@HOST/NAME or mysql://… Prefer {Variable}, "
+            + $"because other users of this machine can read command lines.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when the outbox is empty." };
 
-    private static readonly Option<string?> PrintSchema = new("--print-schema") { Description = "Print the SQL that creates the outbox tables for postgres or mysql, and exit.", HelpName = "KIND" };
+    private static readonly Option<string?> PrintSchema = new("--print-schema")
+    {
+        Description = "Print the SQL that creates the outbox tables for postgres or mysql, and exit.",
+        HelpName = "KIND",
+    };
 
     public static Command Build()
     {
@@ -46,7 +52,9 @@ internal static class RelayCommand
             return ExitCode.Success;
         }
 
-        string address = parsed.GetValue(Database) ?? Environment.GetEnvironmentVariable(Variable) ?? throw new UsageException($"DATABASE is missing, and {Variable} is not set.");
+        string address = parsed.GetValue(Database)
+            ?? Environment.GetEnvironmentVariable(Variable)
+            ?? throw new UsageException($"DATABASE is missing, and {Variable} is not set.");
         await using DbDataSource database = DatabaseAddress.Open(address);
         using RaftQueueClient client = settings.ConnectSilently(parsed);
         using MeterProvider? metrics = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"))

@@ -9,15 +9,24 @@ internal static class RestoreCommand
     public static Command Build()
     {
         var file = new Argument<string>("FILE") { Description = "A backup file created by 'raftqueue backup'." };
-        var config = new Option<string>("--config") { Description = "The node's settings file. Its DataDirectory must be empty.", HelpName = "FILE" };
+        var config = new Option<string>("--config")
+        {
+            Description = "The node's settings file. Its DataDirectory must be empty.",
+            HelpName = "FILE",
+        };
         var command = new Command(
             "restore",
-            "Create a node's data directory from a backup. To start a new cluster, run this for every node with the same file, and then start the nodes."
-            + " Other settings are read as for 'serve'.")
+            "Create a node's data directory from a backup. To start a new cluster, "
+                + "run this for every node with the same file, and then start the nodes."
+                + " Other settings are read as for 'serve'."
+        )
         {
-            file, config,
+            file,
+            config,
         };
-        command.SetAction(parsed => RaftQueueRestore.Run(parsed.GetValue(file)!, parsed.GetValue(config) is { } path ? ["--config", path] : []));
+        command.SetAction(parsed =>
+            RaftQueueRestore.Run(parsed.GetValue(file)!, parsed.GetValue(config) is { } path ? ["--config", path] : [])
+        );
         return command;
     }
 }

@@ -28,15 +28,22 @@ internal static unsafe partial class SelfRestart
     /// </summary>
     public static void Try()
     {
-        if (!Platform.IsLinux) return;
+        if (!Platform.IsLinux)
+            return;
         long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
-        bool hasRestarted = long.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out long last);
-        if (hasRestarted && now - last < MinIntervalSeconds) return;
+        bool hasRestarted = long.TryParse(
+            Environment.GetEnvironmentVariable(Variable),
+            CultureInfo.InvariantCulture,
+            out long last
+        );
+        if (hasRestarted && now - last < MinIntervalSeconds)
+            return;
         string program = File.ResolveLinkTarget("/proc/self/exe", returnFinalTarget: true)!.FullName;
         string[] arguments = Encoding.UTF8.GetString(File.ReadAllBytes("/proc/self/cmdline")).Split('\0')[..^1];
         Environment.SetEnvironmentVariable(Variable, now.ToString(CultureInfo.InvariantCulture));
         var variables = new List<string>();
-        foreach (System.Collections.DictionaryEntry each in Environment.GetEnvironmentVariables()) variables.Add($"{each.Key}={each.Value}");
+        foreach (System.Collections.DictionaryEntry each in Environment.GetEnvironmentVariables())
+            variables.Add($"{each.Key}={each.Value}");
         Console.Out.Flush();
         Execute(program, NativeList(arguments), NativeList(variables));
         Console.Error.WriteLine($"raftqueue: cannot restart {program}: errno {Marshal.GetLastPInvokeError()}");
@@ -49,7 +56,8 @@ internal static unsafe partial class SelfRestart
     {
         byte** list = (byte**)NativeMemory.AllocZeroed((nuint)values.Count + 1, (nuint)sizeof(byte*));
         int at = 0;
-        foreach (string value in values) list[at++] = (byte*)Marshal.StringToCoTaskMemUTF8(value);
+        foreach (string value in values)
+            list[at++] = (byte*)Marshal.StringToCoTaskMemUTF8(value);
         return list;
     }
 

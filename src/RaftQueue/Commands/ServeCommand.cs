@@ -16,12 +16,15 @@ internal static class ServeCommand
     private static readonly TimeSpan OrphanTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Builds the command for the help page only. The server parses the settings itself.</summary>
-    public static Command Build() => new(
-        "serve",
-        "Run one node. Settings can also be given as environment variables (RaftQueue__NodeId=2) or on the command line (--RaftQueue:NodeId=2).")
-    {
-        new Option<string>("--config") { Description = "The settings file.", HelpName = "FILE" },
-    };
+    public static Command Build() =>
+        new(
+            "serve",
+            "Run one node. Settings can also be given as environment variables (RaftQueue__NodeId=2) or on the command "
+                + "line (--RaftQueue:NodeId=2)."
+        )
+        {
+            new Option<string>("--config") { Description = "The settings file.", HelpName = "FILE" },
+        };
 
     public static async Task<int> RunAsync(string[] args)
     {
@@ -34,7 +37,8 @@ internal static class ServeCommand
         }
 
         int code = await RaftQueueServer.RunAsync(args, stop.Token);
-        if (code != RaftQueueServer.NeedsRestart) return code;
+        if (code != RaftQueueServer.NeedsRestart)
+            return code;
         SelfRestart.Try();
         return ExitCode.Failed;
     }

@@ -12,18 +12,31 @@ internal static class Times
     private static readonly string[] Formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
 
     /// <summary>Creates an option whose value is a timestamp. A value without an offset is UTC.</summary>
-    public static Option<DateTimeOffset?> Option(string name, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "2030-01-31T12:00:00Z",
-        CustomParser = result =>
+    public static Option<DateTimeOffset?> Option(string name, string description) =>
+        new(name)
         {
-            string text = result.Tokens.Single().Value;
-            if (DateTimeOffset.TryParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)) return time;
-            result.AddError($"\"{text}\" is not a valid time; use a value such as 2030-01-31T12:00:00Z or 2030-01-31T12:00:00+01:00.");
-            return null;
-        },
-    };
+            Description = description,
+            HelpName = "2030-01-31T12:00:00Z",
+            CustomParser = result =>
+            {
+                string text = result.Tokens.Single().Value;
+                if (
+                    DateTimeOffset.TryParseExact(
+                        text,
+                        Formats,
+                        CultureInfo.InvariantCulture,
+                        DateTimeStyles.AssumeUniversal,
+                        out DateTimeOffset time
+                    )
+                )
+                    return time;
+                result.AddError(
+                    $"\"{text}\" is not a valid time; use a value such as 2030-01-31T12:00:00Z or 2030-01-31T12:00:00+01:00."
+                );
+                return null;
+            },
+        };
 
-    public static string? Text(DateTimeOffset? time) => time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string? Text(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

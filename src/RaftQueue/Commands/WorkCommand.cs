@@ -13,7 +13,9 @@ internal static class WorkCommand
 
     private static readonly Argument<string[]> Queues = new("QUEUE")
     {
-        Description = "The queues, in strict priority order: a queue is used only if the earlier ones have no ready jobs. To share the work instead, give each a weight: mail=3 reports=1.",
+        Description =
+            "The queues, in strict priority order: a queue is used only if the earlier ones have no ready jobs. "
+            + "To share the work instead, give each a weight: mail=3 reports=1.",
         Arity = ArgumentArity.OneOrMore,
     };
 
@@ -26,33 +28,49 @@ internal static class WorkCommand
 
     private static readonly Option<int?> LeaseMs = new("--lease-ms")
     {
-        Description = "Lease duration in milliseconds. The lease is extended while the command runs. Default: the queue's setting.",
+        Description =
+            "Lease duration in milliseconds. The lease is extended while the command runs. Default: the queue's setting.",
         HelpName = "MS",
     };
 
     private static readonly Option<TimeSpan?> Grace = Durations.Option(
-        "--grace", "25s", "How long running commands may continue after SIGTERM or Ctrl-C. They are then terminated and their jobs are returned to the queue. Default: 25s.");
+        "--grace",
+        "25s",
+        "How long running commands may continue after SIGTERM or Ctrl-C. "
+            + "They are then terminated and their jobs are returned to the queue. Default: 25s."
+    );
 
     private static readonly Option<bool> Once = new("--once") { Description = "Stop after one job. Exit with 1 if it failed." };
 
-    private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when no more jobs are ready. A paused queue counts as empty." };
+    private static readonly Option<bool> Drain = new("--drain")
+    {
+        Description = "Stop when no more jobs are ready. A paused queue counts as empty.",
+    };
 
-    private static readonly Option<string?> Name = new("--worker") { Description = "The worker's name. Default: the host name and process id.", HelpName = "NAME" };
+    private static readonly Option<string?> Name = new("--worker")
+    {
+        Description = "The worker's name. Default: the host name and process id.",
+        HelpName = "NAME",
+    };
 
-    public static Command Build(string[] childCommand) => ClientCommand.Build(
-        "work",
-        "Run a command for each job in a queue, with the payload on its standard input.",
-        [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name],
-        run => RunAsync(run, childCommand));
+    public static Command Build(string[] childCommand) =>
+        ClientCommand.Build(
+            "work",
+            "Run a command for each job in a queue, with the payload on its standard input.",
+            [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name],
+            run => RunAsync(run, childCommand)
+        );
 
     private static async Task<int> RunAsync(ClientCommand run, string[] childCommand)
     {
         ParseResult parsed = run.Parsed;
-        if (childCommand.Length == 0) throw new UsageException("missing command; put it after the queues: raftqueue work QUEUE -- COMMAND");
+        if (childCommand.Length == 0)
+            throw new UsageException("missing command; put it after the queues: raftqueue work QUEUE -- COMMAND");
         UsageException.ThrowIfOutOfRange("--concurrency", parsed.GetValue(Concurrency), 1, 1000);
         UsageException.ThrowIfOutOfRange("--lease-ms", parsed.GetValue(LeaseMs), 100, 43_200_000);
         TimeSpan grace = parsed.GetValue(Grace) ?? DefaultGrace;
-        if (grace > MaxGrace) throw new UsageException("--grace must be at most 1d.");
+        if (grace > MaxGrace)
+            throw new UsageException("--grace must be at most 1d.");
         using var followUps = new FollowUpFiles();
         var child = new ChildCommand(childCommand, followUps);
         child.Check();
@@ -61,7 +79,11 @@ internal static class WorkCommand
         var jobs = new WorkRun(child, followUps, childCommand[0], run.IsJson, abort, signals.Stop);
         using CancellationTokenRegistration stopping = signals.Stop.Register(() =>
         {
-            if (jobs.Running > 0) Console.Error.WriteLine($"raftqueue: stopping; waiting up to {grace.TotalSeconds:0.#} s for {jobs.Running} running command(s); send another signal to terminate them now");
+            if (jobs.Running > 0)
+                Console.Error.WriteLine(
+                    $"raftqueue: stopping; waiting up to {grace.TotalSeconds:0.#} s for {jobs.Running} running "
+                        + $"command(s); send another signal to terminate them now"
+                );
             abort.CancelAfter(grace);
         });
         var options = new WorkerOptions
@@ -74,17 +96,20 @@ internal static class WorkCommand
             OnFinished = jobs.Finished,
             OnError = error => Colored.WriteError($"{error.Code}: {error.Message.ReplaceLineEndings(" ")}"),
         };
-        if (parsed.GetValue(Name) is { } name) options = options with { Name = name };
+        if (parsed.GetValue(Name) is { } name)
+            options = options with { Name = name };
         PrintIfInteractive($"waiting for jobs in {string.Join(", ", options.Queues)}; press Ctrl-C to stop");
         await new Worker(run.Client, options, jobs.HandleAsync).RunAsync(signals.Stop, abort.Token);
         PrintIfInteractive($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.HandedBack} handed back");
-        if (jobs.CannotStart is { } reason) return ExitCode.Fail(reason);
+        if (jobs.CannotStart is { } reason)
+            return ExitCode.Fail(reason);
         return parsed.GetValue(Once) && jobs.Failed + jobs.HandedBack > 0 ? ExitCode.Failed : ExitCode.Success;
     }
 
     /// <summary>Prints a message only on a terminal. A log already has one line per job and needs nothing else.</summary>
     private static void PrintIfInteractive(string text)
     {
-        if (!Console.IsErrorRedirected) Console.Error.WriteLine($"raftqueue: {text}");
+        if (!Console.IsErrorRedirected)
+            Console.Error.WriteLine($"raftqueue: {text}");
     }
 }

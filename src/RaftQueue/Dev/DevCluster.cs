@@ -25,7 +25,12 @@ internal sealed class DevCluster(DevFiles files, bool restart)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task[] nodes = [.. Enumerable.Range(1, files.Nodes).Select(node => SuperviseAsync(node, stop))];
-        foreach (int node in Enumerable.Range(1, files.Nodes)) Print($"node {node}  {files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log {files.LogFile(node)}");
+        foreach (int node in Enumerable.Range(1, files.Nodes))
+            Print(
+                $"node {node}  "
+                    + $"{files.Http(node)}{(files.Faktory(node) is { } faktory ? $"  Faktory tcp://{faktory}" : "")}  log "
+                    + $"{files.LogFile(node)}"
+            );
         Print("Press Ctrl-C to stop all nodes.");
         Task announcing = AnnounceAsync(ended.Token);
         Task allEnded = Task.WhenAll(nodes);
@@ -33,9 +38,11 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         bool stopRequested = stop.IsCancellationRequested;
         await ended.CancelAsync();
         await announcing;
-        if (stopRequested) await StopAsync(allEnded, abort);
+        if (stopRequested)
+            await StopAsync(allEnded, abort);
         await allEnded;
-        if (!stopRequested) Print("all nodes have exited");
+        if (!stopRequested)
+            Print("all nodes have exited");
         return stopRequested && _badExits == 0 ? ExitCode.Success : ExitCode.Failed;
     }
 
@@ -44,33 +51,45 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         while (!stop.IsCancellationRequested)
         {
             using NodeProcess process = NodeProcess.Start(files, node);
-            lock (_lock) _running[node] = process;
+            lock (_lock)
+                _running[node] = process;
             Print($"node {node}  process {process.ProcessId}");
-            if (stop.IsCancellationRequested) process.RequestStop();
+            if (stop.IsCancellationRequested)
+                process.RequestStop();
             int code = await process.WaitForExitAsync();
-            lock (_lock) _running.Remove(node);
-            if (code != ExitCode.Success || !stop.IsCancellationRequested) Report(process, code);
+            lock (_lock)
+                _running.Remove(node);
+            if (code != ExitCode.Success || !stop.IsCancellationRequested)
+                Report(process, code);
 
             // Exit code 2 means an invalid setting or a rejected data directory, so a restart would fail the same way. The same
             // applies to a removed node.
-            if (!restart || code is ExitCode.UsageError || IsRemoved(process)) return;
+            if (!restart || code is ExitCode.UsageError || IsRemoved(process))
+                return;
             await Task.Delay(RestartAfter, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private static bool IsRemoved(NodeProcess process) => process.Tail.Any(line => line.Contains(RaftQueueServer.RemovedReason, StringComparison.Ordinal));
+    private static bool IsRemoved(NodeProcess process) =>
+        process.Tail.Any(line => line.Contains(RaftQueueServer.RemovedReason, StringComparison.Ordinal));
 
     private void Report(NodeProcess process, int code)
     {
         string signal = code > 128 ? $" (signal {code - 128})" : "";
         Print($"node {process.Node}  process {process.ProcessId} exited with code {code}{signal}");
-        if ((code > 128 || code == ExitCode.Success) && !restart && !IsRemoved(process)) Print($"node {process.Node}  to restart it, run: {Environment.ProcessPath} serve {string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does this automatically)");
+        if ((code > 128 || code == ExitCode.Success) && !restart && !IsRemoved(process))
+            Print(
+                $"node {process.Node}  to restart it, run: {Environment.ProcessPath} serve "
+                    + $"{string.Join(' ', files.ServeArguments(process.Node))}   (dev --restart does this automatically)"
+            );
         if (code is ExitCode.Failed or ExitCode.UsageError or 134)
         {
-            foreach (string line in process.Tail.TakeLast(5)) Print($"node {process.Node}  | {line}");
+            foreach (string line in process.Tail.TakeLast(5))
+                Print($"node {process.Node}  | {line}");
         }
 
-        if (code != ExitCode.Success && (code <= 128 || code == 134)) Interlocked.Increment(ref _badExits);
+        if (code != ExitCode.Success && (code <= 128 || code == 134))
+            Interlocked.Increment(ref _badExits);
     }
 
     private async Task StopAsync(Task allEnded, CancellationToken abort)
@@ -78,7 +97,8 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         Print("stopping");
         lock (_lock)
         {
-            foreach (NodeProcess process in _running.Values) process.RequestStop();
+            foreach (NodeProcess process in _running.Values)
+                process.RequestStop();
         }
 
         await Task.WhenAny(allEnded, Task.Delay(StopTimeout, abort));
@@ -101,21 +121,27 @@ internal sealed class DevCluster(DevFiles files, bool restart)
             while (!(await HealthCommand.ProbeAsync(http, files.Http(node))).IsReady)
             {
                 await Task.Delay(ReadyPoll, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (ended.IsCancellationRequested) return;
+                if (ended.IsCancellationRequested)
+                    return;
             }
         }
 
         Print($"{files.Nodes} nodes ready");
         Print($"dashboard  {files.Http(1)}");
-        if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal)) return;
+        if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal))
+            return;
 
         // With non-default ports, other commands would connect to a different local cluster or to none.
-        string servers = string.Join(',', Enumerable.Range(1, files.Nodes).Select(node => files.Http(node).ToString().TrimEnd('/')));
+        string servers = string.Join(
+            ',',
+            Enumerable.Range(1, files.Nodes).Select(node => files.Http(node).ToString().TrimEnd('/'))
+        );
         Print($"to use this cluster from other terminals:  export RAFTQUEUE_SERVER={servers}");
     }
 
     private static void Print(string line)
     {
-        lock (Console.Out) Console.Out.WriteLine(line);
+        lock (Console.Out)
+            Console.Out.WriteLine(line);
     }
 }

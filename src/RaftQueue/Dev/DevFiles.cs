@@ -15,7 +15,10 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private const int PeerPortOffset = 1000;
     private const int SuggestedPortOffset = 100;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-    private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web) { RespectRequiredConstructorParameters = true };
+    private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
+    {
+        RespectRequiredConstructorParameters = true,
+    };
 
     /// <summary>
     /// Gets the first port for Faktory clients, or null if disabled. It applies only to this run and is not saved.
@@ -33,7 +36,9 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
 
     /// <summary>Returns the arguments of <c>raftqueue serve</c> for a node.</summary>
     public string[] ServeArguments(int node) =>
-        Faktory(node) is { } faktory ? ["--config", ConfigFile(node), $"--RaftQueue:Faktory={faktory}"] : ["--config", ConfigFile(node)];
+        Faktory(node) is { } faktory
+            ? ["--config", ConfigFile(node), $"--RaftQueue:Faktory={faktory}"]
+            : ["--config", ConfigFile(node)];
 
     /// <summary>
     /// Opens the directory of an earlier run, or creates a new one. For an existing directory, a null node count or port keeps
@@ -59,13 +64,25 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
             return before;
         }
 
-        var files = new DevFiles(nodes ?? 3, port ?? 8001, peerPort ?? (port ?? 8001) + PeerPortOffset, directory) { FaktoryPort = faktoryPort };
+        var files = new DevFiles(nodes ?? 3, port ?? 8001, peerPort ?? (port ?? 8001) + PeerPortOffset, directory)
+        {
+            FaktoryPort = faktoryPort,
+        };
         files.CheckPorts("");
         System.IO.Directory.CreateDirectory(directory);
         File.WriteAllText(Path.Combine(directory, ".gitignore"), "*\n");
         string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32));
-        for (int node = 1; node <= files.Nodes; node++) files.WriteConfig(node, secret);
-        Write(file, new { nodes = files.Nodes, port = files.Port, peerPort = files.PeerPort });
+        for (int node = 1; node <= files.Nodes; node++)
+            files.WriteConfig(node, secret);
+        Write(
+            file,
+            new
+            {
+                nodes = files.Nodes,
+                port = files.Port,
+                peerPort = files.PeerPort,
+            }
+        );
         return files;
     }
 
@@ -85,7 +102,10 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     {
         if (requested is not null && requested != before)
         {
-            throw new UsageException($"{option} is {requested}, but the cluster in {directory} was created with {before}; omit the option, or use a different --data directory.");
+            throw new UsageException(
+                $"{option} is {requested}, but the cluster in {directory} was created with {before}; omit the option, "
+                    + $"or use a different --data directory."
+            );
         }
     }
 
@@ -95,29 +115,48 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     /// </summary>
     private void CheckPorts(string otherData)
     {
-        HashSet<int> taken = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
+        HashSet<int> taken =
+        [
+            .. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port),
+        ];
         foreach (int port in Enumerable.Range(FaktoryPort ?? 0, FaktoryPort is null ? 0 : Nodes).Where(taken.Contains))
-            throw new IOException($"port {port} is in use, perhaps by Faktory itself; nothing was started. Try --faktory {port + SuggestedPortOffset}");
+            throw new IOException(
+                $"port {port} is in use, perhaps by Faktory itself; nothing was started. "
+                    + $"Try --faktory {port + SuggestedPortOffset}"
+            );
         foreach (int port in Enumerable.Range(Port, Nodes).Concat(Enumerable.Range(PeerPort, Nodes)).Where(taken.Contains))
         {
             throw new IOException(
-                $"port {port} is in use, perhaps by another 'raftqueue dev'; nothing was started. Try --port {Port + SuggestedPortOffset}{otherData}");
+                $"port {port} is in use, perhaps by another 'raftqueue dev'; nothing was started. "
+                    + $"Try --port {Port + SuggestedPortOffset}{otherData}"
+            );
         }
     }
 
-    private void WriteConfig(int node, string secret) => Write(ConfigFile(node), new
-    {
-        RaftQueue = new
-        {
-            ClusterId = "dev",
-            NodeId = node,
-            DataDirectory = Path.Combine(Directory, $"node{node}"),
-            Http = HttpText(node),
-            Peer = Peer(node),
-            ClusterSecret = secret,
-            Members = Enumerable.Range(1, Nodes).Select(member => new { Id = member, Peer = Peer(member), Http = HttpText(member) }),
-        },
-    });
+    private void WriteConfig(int node, string secret) =>
+        Write(
+            ConfigFile(node),
+            new
+            {
+                RaftQueue = new
+                {
+                    ClusterId = "dev",
+                    NodeId = node,
+                    DataDirectory = Path.Combine(Directory, $"node{node}"),
+                    Http = HttpText(node),
+                    Peer = Peer(node),
+                    ClusterSecret = secret,
+                    Members = Enumerable
+                        .Range(1, Nodes)
+                        .Select(member => new
+                        {
+                            Id = member,
+                            Peer = Peer(member),
+                            Http = HttpText(member),
+                        }),
+                },
+            }
+        );
 
     private string HttpText(int node) => Http(node).GetLeftPart(UriPartial.Authority);
 
@@ -127,7 +166,8 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private static void Write<T>(string file, T content)
     {
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         using var writer = new StreamWriter(file, options);
         writer.WriteLine(JsonSerializer.Serialize(content, Indented));
     }

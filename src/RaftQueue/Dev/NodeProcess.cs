@@ -31,7 +31,8 @@ internal sealed class NodeProcess : IDisposable
     {
         get
         {
-            lock (_tail) return [.. _tail];
+            lock (_tail)
+                return [.. _tail];
         }
     }
 
@@ -46,8 +47,10 @@ internal sealed class NodeProcess : IDisposable
         };
 
         // When run as `dotnet raftqueue.dll`, the executable is dotnet and the program must be its first argument.
-        if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet") start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "raftqueue.dll"));
-        foreach (string argument in (string[])["serve", .. files.ServeArguments(node), ServeCommand.StopWithInput]) start.ArgumentList.Add(argument);
+        if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet")
+            start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "raftqueue.dll"));
+        foreach (string argument in (string[])["serve", .. files.ServeArguments(node), ServeCommand.StopWithInput])
+            start.ArgumentList.Add(argument);
         Process process = Process.Start(start) ?? throw new IOException($"{start.FileName} did not start.");
         return new NodeProcess(node, process, files.LogFile(node));
     }
@@ -77,7 +80,8 @@ internal sealed class NodeProcess : IDisposable
 
     public void Kill()
     {
-        if (!_process.HasExited) _process.Kill();
+        if (!_process.HasExited)
+            _process.Kill();
     }
 
     public void Dispose() => _process.Dispose();
@@ -97,7 +101,8 @@ internal sealed class NodeProcess : IDisposable
             lock (_tail)
             {
                 _tail.Enqueue(line);
-                if (_tail.Count > MaxTailLines) _tail.Dequeue();
+                if (_tail.Count > MaxTailLines)
+                    _tail.Dequeue();
             }
 
             log.Write(line);

@@ -7,16 +7,53 @@ internal static class Examples
     {
         ["raftqueue"] = ["raftqueue dev", """raftqueue enqueue mail '{"to":"ada@example.org"}'""", "raftqueue work mail -- cat"],
         ["raftqueue dev"] = ["raftqueue dev", "raftqueue dev --nodes 1 --port 9001 --data /tmp/queue"],
-        ["raftqueue serve"] = ["raftqueue serve --config node1.json", "raftqueue serve --config node1.json --RaftQueue:MemoryBudgetMiB=2048"],
-        ["raftqueue enqueue"] = ["""raftqueue enqueue mail '{"to":"ada@example.org"}' --delay 5m""", "seq 1000 | raftqueue enqueue numbers -"],
-        ["raftqueue import"] = ["raftqueue import sidekiq redis://127.0.0.1:6379/0 --dry-run", "raftqueue import celery redis://127.0.0.1:6379/0 --queue mail --delete"],
-        ["raftqueue work"] = ["raftqueue work mail -- sh -c 'mail=$(cat); echo \"sent $mail\"'", "raftqueue work urgent mail --concurrency 4 --drain -- wc -c"],
+        ["raftqueue serve"] =
+        [
+            "raftqueue serve --config node1.json",
+            "raftqueue serve --config node1.json --RaftQueue:MemoryBudgetMiB=2048",
+        ],
+        ["raftqueue enqueue"] =
+        [
+            """raftqueue enqueue mail '{"to":"ada@example.org"}' --delay 5m""",
+            "seq 1000 | raftqueue enqueue numbers -",
+        ],
+        ["raftqueue import"] =
+        [
+            "raftqueue import sidekiq redis://127.0.0.1:6379/0 --dry-run",
+            "raftqueue import celery redis://127.0.0.1:6379/0 --queue mail --delete",
+        ],
+        ["raftqueue work"] =
+        [
+            "raftqueue work mail -- sh -c 'mail=$(cat); echo \"sent $mail\"'",
+            "raftqueue work urgent mail --concurrency 4 --drain -- wc -c",
+        ],
         ["raftqueue job"] = ["raftqueue job 0000000000000g000000000001", "raftqueue job 0000000000000g000000000001 --wait 30s"],
-        ["raftqueue job cancel"] = ["raftqueue job cancel 0000000000000g000000000001", "raftqueue job cancel 0000000000000g000000000001 --json"],
-        ["raftqueue job retry"] = ["raftqueue job retry 0000000000000g000000000001", "raftqueue job retry 0000000000000g000000000001 --json"],
-        ["raftqueue job change"] = ["raftqueue job change 0000000000000g000000000001 --priority 9", """raftqueue job change 0000000000000g000000000001 '{"to":"bob@example.org"}'"""],
-        ["raftqueue jobs"] = ["raftqueue jobs mail --state dead", "raftqueue jobs --retrying", "raftqueue jobs --state ready --state leased --newest --limit 10"],
-        ["raftqueue jobs move"] = ["raftqueue jobs move mail --state dead --to mail-review", "raftqueue jobs move mail --tag newsletter --to newsletters"],
+        ["raftqueue job cancel"] =
+        [
+            "raftqueue job cancel 0000000000000g000000000001",
+            "raftqueue job cancel 0000000000000g000000000001 --json",
+        ],
+        ["raftqueue job retry"] =
+        [
+            "raftqueue job retry 0000000000000g000000000001",
+            "raftqueue job retry 0000000000000g000000000001 --json",
+        ],
+        ["raftqueue job change"] =
+        [
+            "raftqueue job change 0000000000000g000000000001 --priority 9",
+            """raftqueue job change 0000000000000g000000000001 '{"to":"bob@example.org"}'""",
+        ],
+        ["raftqueue jobs"] =
+        [
+            "raftqueue jobs mail --state dead",
+            "raftqueue jobs --retrying",
+            "raftqueue jobs --state ready --state leased --newest --limit 10",
+        ],
+        ["raftqueue jobs move"] =
+        [
+            "raftqueue jobs move mail --state dead --to mail-review",
+            "raftqueue jobs move mail --tag newsletter --to newsletters",
+        ],
         ["raftqueue jobs retry"] = ["raftqueue jobs retry mail --state dead", "raftqueue jobs retry --type invoice"],
         ["raftqueue jobs cancel"] = ["raftqueue jobs cancel mail --state scheduled", "raftqueue jobs cancel --tag campaign-7"],
         ["raftqueue jobs delete"] = ["raftqueue jobs delete mail --state dead", "raftqueue jobs delete --all"],
@@ -25,10 +62,18 @@ internal static class Examples
         ["raftqueue queues redrive"] = ["raftqueue queues redrive mail", "raftqueue queues redrive mail --json"],
         ["raftqueue queues pause"] = ["raftqueue queues pause mail", "raftqueue queues pause mail --json"],
         ["raftqueue queues resume"] = ["raftqueue queues resume mail", "raftqueue queues resume mail --json"],
-        ["raftqueue queues set"] = ["raftqueue queues set mail --concurrency 5 --rate 10/s", "raftqueue queues set mail --rate none --max-jobs 1000"],
+        ["raftqueue queues set"] =
+        [
+            "raftqueue queues set mail --concurrency 5 --rate 10/s",
+            "raftqueue queues set mail --rate none --max-jobs 1000",
+        ],
         ["raftqueue queues delete"] = ["raftqueue queues delete mail", "raftqueue queues delete mail --force"],
         ["raftqueue limits"] = ["raftqueue limits", "raftqueue limits --json"],
-        ["raftqueue limits set"] = ["raftqueue limits set stripe --concurrency 5 --rate 10/s --burst 2", "raftqueue limits set 'customer:*' --concurrency 2"],
+        ["raftqueue limits set"] =
+        [
+            "raftqueue limits set stripe --concurrency 5 --rate 10/s --burst 2",
+            "raftqueue limits set 'customer:*' --concurrency 2",
+        ],
         ["raftqueue limits delete"] = ["raftqueue limits delete stripe", "raftqueue limits delete 'customer:*'"],
         ["raftqueue schedules"] = ["raftqueue schedules", "raftqueue schedules --json"],
         ["raftqueue schedules set"] =
@@ -47,17 +92,37 @@ internal static class Examples
             "raftqueue cluster add 4 --peer node4:9090 --http http://node4:8080",
             "raftqueue cluster add 4 --peer 127.0.0.1:9004 --http http://127.0.0.1:8004",
         ],
-        ["raftqueue cluster remove"] = ["raftqueue cluster remove 2", "raftqueue cluster remove 2 --server http://127.0.0.1:8003"],
+        ["raftqueue cluster remove"] =
+        [
+            "raftqueue cluster remove 2",
+            "raftqueue cluster remove 2 --server http://127.0.0.1:8003",
+        ],
         ["raftqueue cluster leader"] = ["raftqueue cluster leader 2", "raftqueue cluster leader 2 --shard 0"],
-        ["raftqueue backup"] = ["raftqueue backup monday.rq", "raftqueue backup /backup/monday.rq --server http://node1:8080,http://node2:8080"],
-        ["raftqueue restore"] = ["raftqueue restore monday.rq --config node1.json", "RaftQueue__DataDirectory=/var/lib/copy raftqueue restore monday.rq --config node1.json"],
+        ["raftqueue backup"] =
+        [
+            "raftqueue backup monday.rq",
+            "raftqueue backup /backup/monday.rq --server http://node1:8080,http://node2:8080",
+        ],
+        ["raftqueue restore"] =
+        [
+            "raftqueue restore monday.rq --config node1.json",
+            "RaftQueue__DataDirectory=/var/lib/copy raftqueue restore monday.rq --config node1.json",
+        ],
         ["raftqueue check"] = ["raftqueue check .raftqueue/node1", "raftqueue check monday.rq"],
         ["raftqueue health"] = ["raftqueue health http://127.0.0.1:8001", "raftqueue health http://127.0.0.1:8001/healthz/live"],
         ["raftqueue bench"] = ["raftqueue bench --seconds 5", "raftqueue bench cycle --jobs 10000 --connections 16"],
         ["raftqueue top"] = ["raftqueue top", "raftqueue top --json"],
         ["raftqueue events"] = ["raftqueue events", "raftqueue events mail --json"],
-        ["raftqueue relay"] = ["raftqueue relay postgres://shop:secret@127.0.0.1/shop", "raftqueue relay --print-schema postgres | psql shop"],
-        ["raftqueue completion"] = ["source <(raftqueue completion bash)", "raftqueue completion fish > ~/.config/fish/completions/raftqueue.fish"],
+        ["raftqueue relay"] =
+        [
+            "raftqueue relay postgres://shop:secret@127.0.0.1/shop",
+            "raftqueue relay --print-schema postgres | psql shop",
+        ],
+        ["raftqueue completion"] =
+        [
+            "source <(raftqueue completion bash)",
+            "raftqueue completion fish > ~/.config/fish/completions/raftqueue.fish",
+        ],
         ["raftqueue bench disk"] = ["raftqueue bench disk", "raftqueue bench disk /var/lib --seconds 5"],
     };
 

@@ -25,7 +25,8 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
     {
         HelpOption option = root.Options.OfType<HelpOption>().Single();
         option.Action = new HelpPage((HelpAction)option.Action!);
-        foreach (string rare in new[] { "-?", "/?", "/h" }) option.Aliases.Remove(rare);
+        foreach (string rare in new[] { "-?", "/?", "/h" })
+            option.Aliases.Remove(rare);
     }
 
     public override bool ClearsParseErrors => true;
@@ -45,12 +46,16 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
         string name = CommandName.Of(parsed.CommandResult.Command);
         bool isWork = name == "raftqueue work";
         string page = WithoutArgumentsOfParents(text.ToString(), name);
-        output.Write((isWork ? page.Replace("[options]", "[options] -- COMMAND [ARG…]", StringComparison.Ordinal) : page).TrimEnd());
+        output.Write(
+            (isWork ? page.Replace("[options]", "[options] -- COMMAND [ARG…]", StringComparison.Ordinal) : page).TrimEnd()
+        );
         output.WriteLine();
         output.WriteLine();
-        if (isWork) output.Write(WorkRemarks);
+        if (isWork)
+            output.Write(WorkRemarks);
         output.WriteLine("Examples:");
-        foreach (string example in Examples.Of(name)) output.WriteLine($"  {example}");
+        foreach (string example in Examples.Of(name))
+            output.WriteLine($"  {example}");
     }
 
     /// <summary>

@@ -18,16 +18,23 @@ internal static class ParseErrorReporter
         {
             // Report only the first unknown word, because it is usually the reason why the rest is unknown.
             string[] suggestions = Suggestions(parsed);
-            Colored.WriteError($"unknown command or option '{DatabaseAddress.WithoutPasswords(unknown[0])}' for '{command}'.{(suggestions.Length > 0 ? $" Did you mean {string.Join(" or ", suggestions.Select(name => $"'{name}'"))}?" : "")}");
+            Colored.WriteError(
+                $"unknown command or option '{DatabaseAddress.WithoutPasswords(unknown[0])}' for "
+                    + $"'{command}'.{(suggestions.Length > 0 ? $" Did you mean {string.Join(" or ", suggestions.Select(name => $"'{name}'"))}?" : "")}"
+            );
         }
         else if (parsed is { CommandResult.Command: RootCommand, Tokens.Count: 0 })
         {
-            ((HelpPage)parsed.RootCommandResult.Command.Options.OfType<HelpOption>().Single().Action!).Write(parsed, Console.Error);
+            ((HelpPage)parsed.RootCommandResult.Command.Options.OfType<HelpOption>().Single().Action!).Write(
+                parsed,
+                Console.Error
+            );
             return;
         }
         else
         {
-            foreach (ParseError error in parsed.Errors) Colored.WriteError(DatabaseAddress.WithoutPasswords(error.Message));
+            foreach (ParseError error in parsed.Errors)
+                Colored.WriteError(DatabaseAddress.WithoutPasswords(error.Message));
         }
 
         Console.Error.WriteLine($"Try '{command} --help'.");
@@ -44,6 +51,8 @@ internal static class ParseErrorReporter
         parsed.InvocationConfiguration.Error = TextWriter.Null;
         new ParseErrorAction { ShowHelp = false }.Invoke(parsed);
         string[] lines = text.ToString().Split(Environment.NewLine);
-        return lines[0].Contains($"'{parsed.UnmatchedTokens[0]}'", StringComparison.Ordinal) ? [.. lines.Skip(1).TakeWhile(line => line.Length > 0 && !line.Contains(' ', StringComparison.Ordinal))] : [];
+        return lines[0].Contains($"'{parsed.UnmatchedTokens[0]}'", StringComparison.Ordinal)
+            ? [.. lines.Skip(1).TakeWhile(line => line.Length > 0 && !line.Contains(' ', StringComparison.Ordinal))]
+            : [];
     }
 }

@@ -24,8 +24,10 @@ internal static class QueueNames
             argument.Validators.Add(RefuseOptions);
         }
 
-        foreach (Option option in command.Options.Where(option => option.Name == "--queue")) option.CompletionSources.Add(Complete);
-        foreach (Command child in command.Subcommands) Install(child);
+        foreach (Option option in command.Options.Where(option => option.Name == "--queue"))
+            option.CompletionSources.Add(Complete);
+        foreach (Command child in command.Subcommands)
+            Install(child);
     }
 
     private static void RefuseOptions(ArgumentResult result)
@@ -40,7 +42,10 @@ internal static class QueueNames
         try
         {
             using RaftQueueClient client = new ClientSettings().Connect(context.ParseResult);
-            return [.. client.GetQueuesAsync(timeout.Token).GetAwaiter().GetResult().Select(queue => new CompletionItem(queue.Name))];
+            return
+            [
+                .. client.GetQueuesAsync(timeout.Token).GetAwaiter().GetResult().Select(queue => new CompletionItem(queue.Name)),
+            ];
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException or UsageException)
         {

@@ -9,12 +9,23 @@ namespace RaftQueue.Lines;
 /// Enqueues one job per input line, in batches. Batches are confirmed one at a time and in order, so after a failure it can
 /// report the line up to which all jobs are enqueued.
 /// </summary>
-internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob template, bool text, bool json, string? key, TimeSpan? wait)
+internal sealed class LineEnqueue(
+    RaftQueueClient client,
+    string queue,
+    NewJob template,
+    bool text,
+    bool json,
+    string? key,
+    TimeSpan? wait
+)
 {
     private const int MaxJobs = 1000;
     private const int KeyedBatchSize = 100;
     private const int MaxBytes = 4 << 20;
-    private static readonly Encoding StrictUtf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly Encoding StrictUtf8 = new UTF8Encoding(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
     private long _confirmedLines;
     private long _confirmedJobs;
@@ -27,7 +38,12 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
     {
         // A batch's idempotency key includes its first line number, so a repeated run must split the batches at the same lines.
         bool isKeyed = key is not null;
-        var reader = new LineReader(input, isKeyed ? KeyedBatchSize : MaxJobs, isKeyed ? int.MaxValue : MaxBytes, fullBatches: isKeyed);
+        var reader = new LineReader(
+            input,
+            isKeyed ? KeyedBatchSize : MaxJobs,
+            isKeyed ? int.MaxValue : MaxBytes,
+            fullBatches: isKeyed
+        );
         long read = 0;
         while (await reader.ReadAsync() is { Count: > 0 } lines)
         {
@@ -36,32 +52,41 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
             for (int i = 0; i < lines.Count && error is null; i++)
             {
                 long line = read + i + 1;
-                if (line > skip) error = Add(lines[i], line, jobs);
+                if (line > skip)
+                    error = Add(lines[i], line, jobs);
             }
 
             int failure = await SendAsync(jobs, read);
-            if (failure != ExitCode.Success) return failure;
-            if (error is not null) return Fail(error);
+            if (failure != ExitCode.Success)
+                return failure;
+            if (error is not null)
+                return Fail(error);
             read += lines.Count;
             _confirmedLines = Math.Max(skip, read);
-            if (_progress.IsDue) _progress.Show($"{Words.Count(_confirmedJobs, "job")} …");
+            if (_progress.IsDue)
+                _progress.Show($"{Words.Count(_confirmedJobs, "job")} …");
         }
 
         _progress.End();
-        Console.Error.WriteLine($"{Words.Count(_confirmedJobs, "job")} enqueued{(_duplicates > 0 ? $", {_duplicates} of them duplicates" : "")}");
+        Console.Error.WriteLine(
+            $"{Words.Count(_confirmedJobs, "job")} enqueued{(_duplicates > 0 ? $", {_duplicates} of them duplicates" : "")}"
+        );
         return ExitCode.Success;
     }
 
     private async Task<int> SendAsync(List<NewJob> jobs, long firstLine)
     {
-        if (jobs.Count == 0) return ExitCode.Success;
+        if (jobs.Count == 0)
+            return ExitCode.Success;
         try
         {
             string? batchKey = key is null ? null : $"{key}:{firstLine}";
             foreach (EnqueuedJob job in await client.EnqueueBatchAsync(queue, jobs, batchKey, wait))
             {
-                if (job.Duplicate) _duplicates++;
-                if (json) EnqueueCommand.Write(job, json: true);
+                if (job.Duplicate)
+                    _duplicates++;
+                if (json)
+                    EnqueueCommand.Write(job, json: true);
             }
 
             _confirmedJobs += jobs.Count;
@@ -71,7 +96,8 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
         {
             _progress.End();
             int code = RaftQueueCommand.Report(exception);
-            string uncertain = code == ExitCode.OutcomeUnknown ? $"; the next {jobs.Count} may or may not have been enqueued" : "";
+            string uncertain =
+                code == ExitCode.OutcomeUnknown ? $"; the next {jobs.Count} may or may not have been enqueued" : "";
             Colored.WriteError($"{Confirmed()}{uncertain}. Resume with --skip {_confirmedLines}.");
             return code;
         }
@@ -85,7 +111,8 @@ internal sealed class LineEnqueue(RaftQueueClient client, string queue, NewJob t
         try
         {
             string payload = StrictUtf8.GetString(line);
-            if (!text && string.IsNullOrWhiteSpace(payload)) return null;
+            if (!text && string.IsNullOrWhiteSpace(payload))
+                return null;
             jobs.Add(template with { Payload = text ? JsonText.FromString(payload) : JsonText.Parse(payload) });
             return null;
         }

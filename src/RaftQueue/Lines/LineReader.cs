@@ -25,9 +25,12 @@ internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool 
         int bytes = 0;
         while (!_ended)
         {
-            if (lines.Count > 0 && !fullBatches && !_pipe.TryRead(out ReadResult result)) return lines;
-            else if (lines.Count == 0 || fullBatches) result = await _pipe.ReadAsync();
-            else result = default;
+            if (lines.Count > 0 && !fullBatches && !_pipe.TryRead(out ReadResult result))
+                return lines;
+            else if (lines.Count == 0 || fullBatches)
+                result = await _pipe.ReadAsync();
+            else
+                result = default;
             ReadOnlySequence<byte> buffer = result.Buffer;
             bool isFull = Take(ref buffer, lines, ref bytes);
             if (isFull)
@@ -36,11 +39,13 @@ internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool 
                 return lines;
             }
 
-            if (buffer.Length > MaxLineBytes) throw new IOException($"a line is longer than {MaxLineBytes} bytes");
+            if (buffer.Length > MaxLineBytes)
+                throw new IOException($"a line is longer than {MaxLineBytes} bytes");
             if (result.IsCompleted)
             {
                 _ended = true;
-                if (!buffer.IsEmpty) lines.Add(buffer.ToArray());
+                if (!buffer.IsEmpty)
+                    lines.Add(buffer.ToArray());
             }
 
             _pipe.AdvanceTo(buffer.Start, buffer.End);
@@ -55,7 +60,8 @@ internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool 
         while (buffer.PositionOf((byte)'\n') is { } end)
         {
             ReadOnlySequence<byte> line = buffer.Slice(0, end);
-            if (lines.Count == maxLines || (lines.Count > 0 && bytes + line.Length > maxBytes)) return true;
+            if (lines.Count == maxLines || (lines.Count > 0 && bytes + line.Length > maxBytes))
+                return true;
             lines.Add(line.ToArray());
             bytes += (int)line.Length;
             buffer = buffer.Slice(buffer.GetPosition(1, end));

@@ -12,15 +12,22 @@ internal static class Colored
     /// <summary>
     /// Replaces each control character, except tabs and line breaks, with its visible symbol, such as ␛ for Escape.
     /// </summary>
-    public static string Visible(string text) => text.Any(IsControl) ? string.Concat(text.ReplaceLineEndings("\n").Select(character => IsControl(character) ? SymbolFor(character) : character)) : text;
+    public static string Visible(string text) =>
+        text.Any(IsControl)
+            ? string.Concat(
+                text.ReplaceLineEndings("\n").Select(character => IsControl(character) ? SymbolFor(character) : character)
+            )
+            : text;
 
     public static void Write(TextWriter writer, string text, ConsoleColor? color)
     {
         lock (ConsoleLock)
         {
-            if (color is { } some) Console.ForegroundColor = some;
+            if (color is { } some)
+                Console.ForegroundColor = some;
             writer.Write(Visible(text));
-            if (color is not null) Console.ResetColor();
+            if (color is not null)
+                Console.ResetColor();
         }
     }
 
@@ -51,5 +58,8 @@ internal static class Colored
     private static bool IsControl(char character) => char.IsControl(character) && character is not ('\t' or '\n');
 
     /// <summary>Unicode has visible symbols for the ASCII control characters.</summary>
-    private static char SymbolFor(char character) => character < ' ' ? (char)('\u2400' + character) : character == '\x7f' ? '\u2421' : '\ufffd';
+    private static char SymbolFor(char character) =>
+        character < ' ' ? (char)('\u2400' + character)
+        : character == '\x7f' ? '\u2421'
+        : '\ufffd';
 }

@@ -10,7 +10,8 @@ internal sealed class ProgressLine(TimeSpan? period)
     private int _width;
 
     /// <summary>Gets whether the line should be updated now.</summary>
-    public bool IsDue => !Console.IsErrorRedirected || (period is { } wait && Environment.TickCount64 - _shownAt >= wait.TotalMilliseconds);
+    public bool IsDue =>
+        !Console.IsErrorRedirected || (period is { } wait && Environment.TickCount64 - _shownAt >= wait.TotalMilliseconds);
 
     public void Show(string line)
     {
@@ -28,7 +29,8 @@ internal sealed class ProgressLine(TimeSpan? period)
     /// <summary>Erases the line.</summary>
     public void End()
     {
-        if (_width > 0) Console.Error.Write("\r" + new string(' ', _width) + "\r");
+        if (_width > 0)
+            Console.Error.Write("\r" + new string(' ', _width) + "\r");
         _width = 0;
     }
 }

@@ -18,8 +18,10 @@ internal sealed class TextTable(params string[] header)
     /// </param>
     public void Write(string whenEmpty = "")
     {
-        if (_rows.Count > 0) Write(Console.Out, Console.IsOutputRedirected ? int.MaxValue : Console.WindowWidth);
-        else if (whenEmpty.Length > 0) Console.Error.WriteLine(whenEmpty);
+        if (_rows.Count > 0)
+            Write(Console.Out, Console.IsOutputRedirected ? int.MaxValue : Console.WindowWidth);
+        else if (whenEmpty.Length > 0)
+            Console.Error.WriteLine(whenEmpty);
     }
 
     public void Write(TextWriter writer, int width = int.MaxValue)
@@ -57,7 +59,8 @@ internal sealed class TextTable(params string[] header)
         for (int over = widths.Sum() + Gap.Length * (widths.Length - 1) - width; over > 0 && widths.Length > 1; over--)
         {
             int widest = Enumerable.Range(1, widths.Length - 1).MaxBy(column => widths[column] - minWidths[column]);
-            if (widths[widest] <= minWidths[widest]) return;
+            if (widths[widest] <= minWidths[widest])
+                return;
             widths[widest]--;
         }
     }

@@ -12,7 +12,9 @@ namespace RaftQueue.Relay;
 /// </summary>
 internal static partial class DatabaseAddress
 {
-    private const string ExpectedFormat = "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password, write / ? # @ : % as %2F %3F %23 %40 %3A %25";
+    private const string ExpectedFormat =
+        "postgres://USER:PASSWORD@HOST/NAME or mysql://USER:PASSWORD@HOST/NAME; in a password, write / ? # @ : "
+        + "% as %2F %3F %23 %40 %3A %25";
 
     /// <summary>Creates a data source without connecting.</summary>
     /// <exception cref="UsageException">The URL is invalid, or has an option that the driver does not support.</exception>
@@ -20,11 +22,20 @@ internal static partial class DatabaseAddress
     {
         // An unescaped delimiter in the password ends that part of the URL early, and the rest of the password could then leak
         // into an error message.
-        if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? uri) || uri.Fragment.Length > 0 || uri.PathAndQuery.Contains('@', StringComparison.Ordinal)) throw InvalidAddress();
+        if (
+            !Uri.TryCreate(address, UriKind.Absolute, out Uri? uri)
+            || uri.Fragment.Length > 0
+            || uri.PathAndQuery.Contains('@', StringComparison.Ordinal)
+        )
+            throw InvalidAddress();
         return uri.Scheme switch
         {
-            "postgres" or "postgresql" => NpgsqlDataSource.Create(Fill(new NpgsqlConnectionStringBuilder(), uri, "Host", "Username")),
-            "mysql" or "mariadb" => new MySqlDataSource(Fill(new MySqlConnectionStringBuilder(), uri, "Server", "User ID").ConnectionString),
+            "postgres" or "postgresql" => NpgsqlDataSource.Create(
+                Fill(new NpgsqlConnectionStringBuilder(), uri, "Host", "Username")
+            ),
+            "mysql" or "mariadb" => new MySqlDataSource(
+                Fill(new MySqlConnectionStringBuilder(), uri, "Server", "User ID").ConnectionString
+            ),
             _ => throw InvalidAddress(),
         };
     }
@@ -36,11 +47,16 @@ internal static partial class DatabaseAddress
         where T : DbConnectionStringBuilder
     {
         string[] credentials = uri.UserInfo.Split(':', 2);
-        if (uri.DnsSafeHost.Length > 0) builder[host] = uri.DnsSafeHost;
-        if (uri.Port > 0) builder["Port"] = uri.Port;
-        if (credentials[0].Length > 0) builder[user] = Uri.UnescapeDataString(credentials[0]);
-        if (credentials.Length > 1) builder["Password"] = Uri.UnescapeDataString(credentials[1]);
-        if (uri.AbsolutePath.Length > 1) builder["Database"] = Uri.UnescapeDataString(uri.AbsolutePath[1..]);
+        if (uri.DnsSafeHost.Length > 0)
+            builder[host] = uri.DnsSafeHost;
+        if (uri.Port > 0)
+            builder["Port"] = uri.Port;
+        if (credentials[0].Length > 0)
+            builder[user] = Uri.UnescapeDataString(credentials[0]);
+        if (credentials.Length > 1)
+            builder["Password"] = Uri.UnescapeDataString(credentials[1]);
+        if (uri.AbsolutePath.Length > 1)
+            builder["Database"] = Uri.UnescapeDataString(uri.AbsolutePath[1..]);
         foreach (string option in uri.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
             string[] parts = option.Split('=', 2);

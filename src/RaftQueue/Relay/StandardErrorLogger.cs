@@ -11,10 +11,18 @@ internal sealed class StandardErrorLogger : ILogger
 
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
     {
         string text = formatter(state, exception).ReplaceLineEndings(" ");
-        if (logLevel >= LogLevel.Warning) Colored.WriteError(text);
-        else if (IsEnabled(logLevel)) Console.Error.WriteLine($"raftqueue: {Colored.Visible(text)}");
+        if (logLevel >= LogLevel.Warning)
+            Colored.WriteError(text);
+        else if (IsEnabled(logLevel))
+            Console.Error.WriteLine($"raftqueue: {Colored.Visible(text)}");
     }
 }

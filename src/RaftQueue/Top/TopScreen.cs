@@ -22,11 +22,22 @@ internal static class TopScreen
         int queues = Math.Min(snapshot.Queues.Count, Math.Max(available / 2, available - snapshot.Running.Count));
         int running = Math.Min(snapshot.Running.Count, available - queues);
         return new Rows(
-            new Text($"cluster {snapshot.Cluster.ClusterId}, {snapshot.Queues.Count} queues; press q to quit", new Style(decoration: Decoration.Dim)),
-            Nodes(snapshot.Cluster), Text.Empty, Queues(snapshot.Queues.Take(queues)), Text.Empty, Running(snapshot.Running.Take(running)));
+            new Text(
+                $"cluster {snapshot.Cluster.ClusterId}, {snapshot.Queues.Count} queues; press q to quit",
+                new Style(decoration: Decoration.Dim)
+            ),
+            Nodes(snapshot.Cluster),
+            Text.Empty,
+            Queues(snapshot.Queues.Take(queues)),
+            Text.Empty,
+            Running(snapshot.Running.Take(running))
+        );
     }
 
-    public static string Role(ShardInfo shard, ClusterMember member) => member.Id == shard.Leader ? "leader" : member.Role == "learner" ? "learner" : "follower";
+    public static string Role(ShardInfo shard, ClusterMember member) =>
+        member.Id == shard.Leader ? "leader"
+        : member.Role == "learner" ? "learner"
+        : "follower";
 
     private static Table Nodes(ClusterInfo cluster)
     {
@@ -37,8 +48,15 @@ internal static class TopScreen
             {
                 string role = Role(shard, member) + (cluster.Shards.Count > 1 ? $" of shard {shard.Id}" : "");
                 bool isKnown = shard.Role == "leader" || member.Id == cluster.NodeId;
-                Text lag = !member.Reachable ? new Text("unreachable", Color.Red) : new Text(isKnown && member.Lag is { } time ? $"{time.TotalMilliseconds:0} ms" : "-");
-                table.AddRow(new Text($"{member.Id}"), new Text(role, role.StartsWith("leader", StringComparison.Ordinal) ? Color.Green : Style.Plain), new Text(member.Http ?? "-"), lag);
+                Text lag = !member.Reachable
+                    ? new Text("unreachable", Color.Red)
+                    : new Text(isKnown && member.Lag is { } time ? $"{time.TotalMilliseconds:0} ms" : "-");
+                table.AddRow(
+                    new Text($"{member.Id}"),
+                    new Text(role, role.StartsWith("leader", StringComparison.Ordinal) ? Color.Green : Style.Plain),
+                    new Text(member.Http ?? "-"),
+                    lag
+                );
             }
         }
 
@@ -49,13 +67,23 @@ internal static class TopScreen
     {
         Table table = New("QUEUE", "READY", "LEASED", "SCHEDULED", "RETRYING", "DEAD", "IN/S", "DONE/S", "FAILED/S", "NOW");
         table.Columns[^1].NoWrap = false; // so that this column shrinks on a narrow terminal
-        for (int column = 1; column < 9; column++) table.Columns[column].RightAligned();
+        for (int column = 1; column < 9; column++)
+            table.Columns[column].RightAligned();
         foreach (QueueRates queue in queues)
         {
             JobCounts counts = queue.Info.Counts;
             table.AddRow(
-                new Text(queue.Info.Name), Number(counts.Ready), Number(counts.Leased, Color.Aqua), Number(counts.Scheduled), Number(queue.Info.Retrying, Color.Yellow), Number(counts.Dead, Color.Red),
-                Number(queue.Enqueued), Number(queue.Succeeded, Color.Green), Number(queue.Failed, Color.Red), new Text(QueueLimits.Held(queue.Info), Color.Yellow));
+                new Text(queue.Info.Name),
+                Number(counts.Ready),
+                Number(counts.Leased, Color.Aqua),
+                Number(counts.Scheduled),
+                Number(queue.Info.Retrying, Color.Yellow),
+                Number(counts.Dead, Color.Red),
+                Number(queue.Enqueued),
+                Number(queue.Succeeded, Color.Green),
+                Number(queue.Failed, Color.Red),
+                new Text(QueueLimits.Held(queue.Info), Color.Yellow)
+            );
         }
 
         return table;
@@ -67,7 +95,13 @@ internal static class TopScreen
         foreach (Job job in jobs)
         {
             string time = job.StartedAt is { } start ? Durations.Approximate(DateTimeOffset.UtcNow - start) : "";
-            table.AddRow(new Text(Colored.Visible(job.Lease?.Worker ?? "-")), new Text(job.Queue), new Text(job.Id), new Text($"{job.Attempt}"), new Text(time));
+            table.AddRow(
+                new Text(Colored.Visible(job.Lease?.Worker ?? "-")),
+                new Text(job.Queue),
+                new Text(job.Id),
+                new Text($"{job.Attempt}"),
+                new Text(time)
+            );
         }
 
         return table;
@@ -76,10 +110,14 @@ internal static class TopScreen
     private static Table New(params string[] columns)
     {
         Table table = new Table().NoBorder();
-        foreach (string column in columns) table.AddColumn(new TableColumn(new Text(column, new Style(decoration: Decoration.Bold))).NoWrap());
+        foreach (string column in columns)
+            table.AddColumn(new TableColumn(new Text(column, new Style(decoration: Decoration.Bold))).NoWrap());
         return table;
     }
 
     private static Text Number(double value, Color? color = null) =>
-        new(value.ToString(value is > 0 and < 10 && value % 1 != 0 ? "0.0" : "#,0", CultureInfo.InvariantCulture), value > 0 && color is { } some ? some : Style.Plain);
+        new(
+            value.ToString(value is > 0 and < 10 && value % 1 != 0 ? "0.0" : "#,0", CultureInfo.InvariantCulture),
+            value > 0 && color is { } some ? some : Style.Plain
+        );
 }

@@ -10,31 +10,41 @@ namespace RaftQueue.Top;
 /// </param>
 internal sealed record TopSnapshot(IReadOnlyList<QueueRates> Queues, IReadOnlyList<Job> Running, ClusterInfo Cluster)
 {
-    public object ToJson() => new
-    {
-        queues = Queues.Select(queue => new
+    public object ToJson() =>
+        new
         {
-            name = queue.Info.Name,
-            paused = queue.Info.Paused,
-            ready = queue.Info.Counts.Ready,
-            leased = queue.Info.Counts.Leased,
-            scheduled = queue.Info.Counts.Scheduled,
-            retrying = queue.Info.Retrying,
-            blocked = queue.Info.Counts.Blocked,
-            dead = queue.Info.Counts.Dead,
-            enqueuedPerSecond = queue.Enqueued,
-            succeededPerSecond = queue.Succeeded,
-            failedPerSecond = queue.Failed,
-        }),
-        running = Running.Select(job => new { id = job.Id, queue = job.Queue, worker = job.Lease?.Worker, startedAt = job.StartedAt, attempt = job.Attempt }),
-        nodes = Cluster.Shards.SelectMany(shard => shard.Members.Select(member => new
-        {
-            shard = shard.Id,
-            id = member.Id,
-            role = TopScreen.Role(shard, member),
-            http = member.Http,
-            reachable = member.Reachable,
-            lagMs = member.Lag?.TotalMilliseconds,
-        })),
-    };
+            queues = Queues.Select(queue => new
+            {
+                name = queue.Info.Name,
+                paused = queue.Info.Paused,
+                ready = queue.Info.Counts.Ready,
+                leased = queue.Info.Counts.Leased,
+                scheduled = queue.Info.Counts.Scheduled,
+                retrying = queue.Info.Retrying,
+                blocked = queue.Info.Counts.Blocked,
+                dead = queue.Info.Counts.Dead,
+                enqueuedPerSecond = queue.Enqueued,
+                succeededPerSecond = queue.Succeeded,
+                failedPerSecond = queue.Failed,
+            }),
+            running = Running.Select(job => new
+            {
+                id = job.Id,
+                queue = job.Queue,
+                worker = job.Lease?.Worker,
+                startedAt = job.StartedAt,
+                attempt = job.Attempt,
+            }),
+            nodes = Cluster.Shards.SelectMany(shard =>
+                shard.Members.Select(member => new
+                {
+                    shard = shard.Id,
+                    id = member.Id,
+                    role = TopScreen.Role(shard, member),
+                    http = member.Http,
+                    reachable = member.Reachable,
+                    lagMs = member.Lag?.TotalMilliseconds,
+                })
+            ),
+        };
 }

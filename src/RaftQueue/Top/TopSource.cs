@@ -18,7 +18,13 @@ internal sealed class TopSource(ClientCommand run)
         IReadOnlyList<QueueInfo> queues = await run.Client.GetQueuesAsync();
         double seconds = _sampledAt == 0 ? double.PositiveInfinity : Stopwatch.GetElapsedTime(_sampledAt).TotalSeconds;
         _sampledAt = Stopwatch.GetTimestamp();
-        QueueRates[] rates = [.. queues.Select(queue => Rates(queue, seconds)).OrderByDescending(Activity).ThenBy(queue => queue.Info.Name, StringComparer.Ordinal)];
+        QueueRates[] rates =
+        [
+            .. queues
+                .Select(queue => Rates(queue, seconds))
+                .OrderByDescending(Activity)
+                .ThenBy(queue => queue.Info.Name, StringComparer.Ordinal),
+        ];
         _before = queues.ToDictionary(queue => queue.Name, StringComparer.Ordinal);
 
         IEnumerable<Job> running = queues.Any(queue => queue.Counts.Leased > 0)
@@ -37,7 +43,12 @@ internal sealed class TopSource(ClientCommand run)
     private QueueRates Rates(QueueInfo now, double seconds)
     {
         QueueInfo before = _before.GetValueOrDefault(now.Name, now);
-        return new QueueRates(now, PerSecond(info => info.EnqueuedTotal), PerSecond(info => info.SucceededTotal), PerSecond(info => info.FailedTotal));
+        return new QueueRates(
+            now,
+            PerSecond(info => info.EnqueuedTotal),
+            PerSecond(info => info.SucceededTotal),
+            PerSecond(info => info.FailedTotal)
+        );
 
         // The totals restart from zero if a queue was removed between two samples.
         double PerSecond(Func<QueueInfo, long> total) => Math.Max(0, total(now) - total(before)) / seconds;

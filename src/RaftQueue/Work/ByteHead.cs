@@ -26,6 +26,7 @@ internal sealed class ByteHead(int size)
 
     public byte[] ToArray()
     {
-        lock (_lock) return _bytes.WrittenSpan.ToArray();
+        lock (_lock)
+            return _bytes.WrittenSpan.ToArray();
     }
 }

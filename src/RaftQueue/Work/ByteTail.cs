@@ -22,7 +22,8 @@ internal sealed class ByteTail(int size)
     public static string Text(ReadOnlySpan<byte> bytes)
     {
         int start = 0;
-        while (start < Math.Min(3, bytes.Length) && (bytes[start] & 0xC0) == 0x80) start++;
+        while (start < Math.Min(3, bytes.Length) && (bytes[start] & 0xC0) == 0x80)
+            start++;
         return Encoding.UTF8.GetString(bytes[start..]);
     }
 }

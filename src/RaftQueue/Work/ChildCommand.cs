@@ -28,7 +28,8 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     public void Check()
     {
         // If the program name comes from the payload, it cannot be checked in advance.
-        if (Platform.IsLinux && !command[0].Contains("{}", StringComparison.Ordinal)) _ = ProcessSession.Begin(command[0]);
+        if (Platform.IsLinux && !command[0].Contains("{}", StringComparison.Ordinal))
+            _ = ProcessSession.Begin(command[0]);
     }
 
     /// <summary>Runs the command for a job.</summary>
@@ -48,13 +49,16 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
                 error.Add(bytes);
                 ownError.Write(bytes);
             }),
-            WriteAsync(process.StandardInput.BaseStream, input));
+            WriteAsync(process.StandardInput.BaseStream, input)
+        );
         await process.WaitForExitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasExited = process.HasExited;
 
         // The job may run again, so no process of this attempt may overlap with the next one.
-        if (!hasExited || process.ExitCode != 0) await TerminateAsync(process);
-        if (!hasExited) throw new OperationCanceledException(cancellationToken);
+        if (!hasExited || process.ExitCode != 0)
+            await TerminateAsync(process);
+        if (!hasExited)
+            throw new OperationCanceledException(cancellationToken);
         await Task.WhenAny(reading, Task.Delay(PipeTimeout, CancellationToken.None));
         return new ChildResult(process.ExitCode, output.ToArray(), output.IsTruncated, error.ToArray());
     }
@@ -81,17 +85,27 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         // Ctrl-C must reach only the worker, which gives the command a grace period
-        if (OperatingSystem.IsWindows()) start.CreateNewProcessGroup = true;
-        foreach (string argument in command.Skip(1)) start.ArgumentList.Add(argument.Replace("{}", placeholder, StringComparison.Ordinal));
+        if (OperatingSystem.IsWindows())
+            start.CreateNewProcessGroup = true;
+        foreach (string argument in command.Skip(1))
+            start.ArgumentList.Add(argument.Replace("{}", placeholder, StringComparison.Ordinal));
         // Remove tokens and secrets, because they grant access to the whole cluster and the command is not trusted.
-        foreach (string name in start.Environment.Keys.Where(name => name is "RAFTQUEUE_TOKEN" || name.StartsWith("RaftQueue__", StringComparison.OrdinalIgnoreCase)).ToArray())
+        foreach (
+            string name in start
+                .Environment.Keys.Where(name =>
+                    name is "RAFTQUEUE_TOKEN" || name.StartsWith("RaftQueue__", StringComparison.OrdinalIgnoreCase)
+                )
+                .ToArray()
+        )
             start.Environment.Remove(name);
         start.Environment["RAFTQUEUE_JOB_ID"] = job.Id;
         start.Environment["RAFTQUEUE_QUEUE"] = job.Queue;
         start.Environment[FollowUpFiles.Then] = followUps.Begin(job, FollowUpFiles.Then);
         start.Environment[FollowUpFiles.ThenIfDead] = followUps.Begin(job, FollowUpFiles.ThenIfDead);
-        if (job.Schedule is { } schedule) start.Environment["RAFTQUEUE_SCHEDULE"] = schedule;
-        if (job.ScheduledFor is { } time) start.Environment["RAFTQUEUE_SCHEDULED_FOR"] = Times.Text(time);
+        if (job.Schedule is { } schedule)
+            start.Environment["RAFTQUEUE_SCHEDULE"] = schedule;
+        if (job.ScheduledFor is { } time)
+            start.Environment["RAFTQUEUE_SCHEDULED_FOR"] = Times.Text(time);
         foreach (string prefix in new[] { "RAFTQUEUE", "RAFTQUEUE_JOB" })
         {
             start.Environment[prefix + "_ATTEMPT"] = $"{job.Attempt}";
@@ -103,8 +117,10 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
 
     private static async Task TerminateAsync(Process process)
     {
-        if (Platform.IsLinux) await ProcessSession.TerminateAsync(process.Id);
-        else process.Kill(entireProcessTree: true); // this misses the descendants of processes that have already exited
+        if (Platform.IsLinux)
+            await ProcessSession.TerminateAsync(process.Id);
+        else
+            process.Kill(entireProcessTree: true); // this misses the descendants of processes that have already exited
     }
 
     private static async Task ReadAsync(Stream stream, Action<ReadOnlySpan<byte>> take)
@@ -112,7 +128,8 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         byte[] buffer = new byte[32 * 1024];
         try
         {
-            while (await stream.ReadAsync(buffer) is > 0 and int read) take(buffer.AsSpan(0, read));
+            while (await stream.ReadAsync(buffer) is > 0 and int read)
+                take(buffer.AsSpan(0, read));
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {

@@ -16,8 +16,9 @@ internal sealed class FollowUpFiles : IDisposable
     /// <summary>The jobs to enqueue if the command fails on the job's last attempt.</summary>
     public const string ThenIfDead = "RAFTQUEUE_THEN_IF_DEAD";
 
-    private static readonly ClientJson Strict =
-        new(new JsonSerializerOptions(ClientJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow });
+    private static readonly ClientJson Strict = new(
+        new JsonSerializerOptions(ClientJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow }
+    );
 
     /// <summary>A temporary directory that only this user can access.</summary>
     private readonly Lazy<string> _directory = new(() => Directory.CreateTempSubdirectory("raftqueue-").FullName);
@@ -31,8 +32,13 @@ internal sealed class FollowUpFiles : IDisposable
         try
         {
             // Recreate the directory, because a temporary file cleaner may have removed it after a long idle time.
-            if (OperatingSystem.IsWindows()) Directory.CreateDirectory(_directory.Value);
-            else Directory.CreateDirectory(_directory.Value, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            if (OperatingSystem.IsWindows())
+                Directory.CreateDirectory(_directory.Value);
+            else
+                Directory.CreateDirectory(
+                    _directory.Value,
+                    UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+                );
             return FileOf(job, variable);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -46,13 +52,17 @@ internal sealed class FollowUpFiles : IDisposable
     public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job, string variable)
     {
         var jobs = new List<NewJob>();
-        if (!_directory.IsValueCreated || !File.Exists(FileOf(job, variable))) return jobs;
+        if (!_directory.IsValueCreated || !File.Exists(FileOf(job, variable)))
+            return jobs;
         await using FileStream file = File.OpenRead(FileOf(job, variable));
         try
         {
             await foreach (NewJob? next in JsonSerializer.DeserializeAsyncEnumerable(file, Strict.NewJob, topLevelValues: true))
-                jobs.Add(next?.Queue is not null
-                    ? next : throw new FormatException($"{variable}: job {jobs.Count + 1} has no \"queue\"."));
+                jobs.Add(
+                    next?.Queue is not null
+                        ? next
+                        : throw new FormatException($"{variable}: job {jobs.Count + 1} has no \"queue\".")
+                );
         }
         catch (JsonException exception)
         {
@@ -65,13 +75,16 @@ internal sealed class FollowUpFiles : IDisposable
     /// <summary>Deletes the files of a finished attempt.</summary>
     public void Delete(Job job)
     {
-        if (!_directory.IsValueCreated) return;
-        foreach (string file in new[] { FileOf(job, Then), FileOf(job, ThenIfDead) }.Where(File.Exists)) File.Delete(file);
+        if (!_directory.IsValueCreated)
+            return;
+        foreach (string file in new[] { FileOf(job, Then), FileOf(job, ThenIfDead) }.Where(File.Exists))
+            File.Delete(file);
     }
 
     public void Dispose()
     {
-        if (_directory.IsValueCreated && Directory.Exists(_directory.Value)) Directory.Delete(_directory.Value, recursive: true);
+        if (_directory.IsValueCreated && Directory.Exists(_directory.Value))
+            Directory.Delete(_directory.Value, recursive: true);
     }
 
     private string FileOf(Job job, string variable) =>

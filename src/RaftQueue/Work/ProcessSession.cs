@@ -38,18 +38,22 @@ internal static partial class ProcessSession
     public static async Task TerminateAsync(int leader)
     {
         long begin = Environment.TickCount64;
-        foreach (int process in Members(leader)) _ = Kill(process, SigTerm);
+        foreach (int process in Members(leader))
+            _ = Kill(process, SigTerm);
         while (Members(leader) is { Count: > 0 } left)
         {
             long passed = Environment.TickCount64 - begin;
             if (passed >= GiveUpAfter.TotalMilliseconds)
             {
                 // The remaining processes belong to another user or are stuck in the kernel.
-                await Console.Error.WriteLineAsync($"raftqueue: could not terminate these processes of a command: {string.Join(' ', left)}");
+                await Console.Error.WriteLineAsync(
+                    $"raftqueue: could not terminate these processes of a command: {string.Join(' ', left)}"
+                );
                 return;
             }
 
-            if (passed >= KillAfter.TotalMilliseconds) left.ForEach(process => _ = Kill(process, SigKill));
+            if (passed >= KillAfter.TotalMilliseconds)
+                left.ForEach(process => _ = Kill(process, SigKill));
             await Task.Delay(PollInterval);
         }
     }
@@ -66,7 +70,8 @@ internal static partial class ProcessSession
         bool isPath = file.Contains('/');
         string[] directories = isPath ? [""] : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
         string[] found = [.. directories.Select(directory => Path.Combine(directory, file)).Where(File.Exists)];
-        if (found.FirstOrDefault(path => Access(path, MayExecute) == 0) is { } program) return program;
+        if (found.FirstOrDefault(path => Access(path, MayExecute) == 0) is { } program)
+            return program;
         throw found.Length > 0
             ? new Win32Exception(NotAllowed, $"{file}{remark} is not executable")
             : new Win32Exception(NotFound, $"{file}{remark} was not found{(isPath ? "" : " in PATH")}");
@@ -77,7 +82,15 @@ internal static partial class ProcessSession
         var members = new List<int>();
         foreach (string directory in Directory.EnumerateDirectories("/proc"))
         {
-            if (!int.TryParse(Path.GetFileName(directory.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int process)) continue;
+            if (
+                !int.TryParse(
+                    Path.GetFileName(directory.AsSpan()),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out int process
+                )
+            )
+                continue;
             string stat;
             try
             {
@@ -92,7 +105,8 @@ internal static partial class ProcessSession
             // matched by id, because `setsid` may not have created the session yet.
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ', 5);
             bool hasExited = fields[0] is "Z" or "X";
-            if (!hasExited && (process == leader || fields[3] == leader.ToString(CultureInfo.InvariantCulture))) members.Add(process);
+            if (!hasExited && (process == leader || fields[3] == leader.ToString(CultureInfo.InvariantCulture)))
+                members.Add(process);
         }
 
         return members;

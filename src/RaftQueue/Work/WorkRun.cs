@@ -6,7 +6,14 @@ using RaftQueue.Output;
 namespace RaftQueue.Work;
 
 /// <summary>Converts a command's result into the job's outcome, and prints one line per job.</summary>
-internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, string name, bool json, CancellationTokenSource abort, CancellationToken stop)
+internal sealed class WorkRun(
+    ChildCommand command,
+    FollowUpFiles followUps,
+    string name,
+    bool json,
+    CancellationTokenSource abort,
+    CancellationToken stop
+)
 {
     private const int NotFound = 2;
     private const int NotAllowed = 13;
@@ -35,7 +42,8 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
             JobOutcome outcome = ToOutcome(run.Job, await command.RunAsync(run.Job, cancellationToken));
             return await AddFollowUpsAsync(run, outcome);
         }
-        catch (Win32Exception exception) when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
+        catch (Win32Exception exception)
+            when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
         {
             // Every other job would fail too, so release this one instead of using up its attempts.
             CannotStart = exception.Message;
@@ -57,15 +65,35 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     {
         string word = result.Status switch
         {
-            LeaseStatus.Ok => outcome.IsSuccess ? "succeeded" : outcome.IsRelease ? "handed back" : "failed",
+            LeaseStatus.Ok => outcome.IsSuccess ? "succeeded"
+            : outcome.IsRelease ? "handed back"
+            : "failed",
             LeaseStatus.LeaseLost => "lease lost",
             LeaseStatus.Invalid => $"refused: {result.Detail}",
             _ => "outcome unknown",
         };
         Interlocked.Increment(ref word == "succeeded" ? ref Succeeded : ref word == "handed back" ? ref HandedBack : ref Failed);
         string? error = outcome.ErrorMessage;
-        if (json) JsonLine.Write(new { id = run.Job.Id, queue = run.Job.Queue, attempt = run.Job.Attempt, fence = run.Fence, outcome = word, error });
-        else Colored.WriteLine(Console.Out, $"{run.Job.Id} ", word, word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red, error is null ? "" : ": " + Headline(error));
+        if (json)
+            JsonLine.Write(
+                new
+                {
+                    id = run.Job.Id,
+                    queue = run.Job.Queue,
+                    attempt = run.Job.Attempt,
+                    fence = run.Fence,
+                    outcome = word,
+                    error,
+                }
+            );
+        else
+            Colored.WriteLine(
+                Console.Out,
+                $"{run.Job.Id} ",
+                word,
+                word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red,
+                error is null ? "" : ": " + Headline(error)
+            );
     }
 
     /// <summary>
@@ -73,12 +101,16 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
-        if (outcome.IsRelease) return outcome;
+        if (outcome.IsRelease)
+            return outcome;
         try
         {
-            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.ThenIfDead)) run.ThenIfDead(job.Queue!, job);
-            if (!outcome.IsSuccess) return outcome;
-            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.Then)) run.Then(job.Queue!, job);
+            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.ThenIfDead))
+                run.ThenIfDead(job.Queue!, job);
+            if (!outcome.IsSuccess)
+                return outcome;
+            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.Then))
+                run.Then(job.Queue!, job);
             return outcome;
         }
         catch (FormatException exception)
@@ -90,13 +122,17 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     private JobOutcome ToOutcome(Job job, ChildResult result)
     {
         // A service manager may signal all processes of the service, including the command. That is not a failure of the job.
-        if (stop.IsCancellationRequested && result.Exit is 130 or 143) return JobOutcome.Release();
+        if (stop.IsCancellationRequested && result.Exit is 130 or 143)
+            return JobOutcome.Release();
         string error = ByteTail.Text(result.Error);
-        if (result.Exit != 0) return JobOutcome.Failed(error.Length > 0 ? error : $"exit code {result.Exit}");
+        if (result.Exit != 0)
+            return JobOutcome.Failed(error.Length > 0 ? error : $"exit code {result.Exit}");
         string output = Encoding.UTF8.GetString(result.Output);
         bool isJson = JsonText.TryParse(output, out JsonText value, out _) && !result.IsOutputTruncated;
-        if (!isJson) value = JsonText.FromString(output);
-        if (!result.IsOutputTruncated && Encoding.UTF8.GetByteCount(value.Text) <= MaxResultBytes) return JobOutcome.Done(value);
+        if (!isJson)
+            value = JsonText.FromString(output);
+        if (!result.IsOutputTruncated && Encoding.UTF8.GetByteCount(value.Text) <= MaxResultBytes)
+            return JobOutcome.Done(value);
 
         // The job still succeeded, and a retry would print just as much.
         Console.Error.WriteLine($"raftqueue: {job.Id}: the command's output exceeds the result limit of 1 MiB and was truncated");
@@ -113,7 +149,8 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
         {
             JsonText value = JsonText.FromString(text);
             int bytes = Encoding.UTF8.GetByteCount(value.Text);
-            if (bytes <= MaxResultBytes) return value;
+            if (bytes <= MaxResultBytes)
+                return value;
             int length = Math.Min(text.Length - 1, (int)((long)text.Length * MaxResultBytes / bytes));
             text = text[..(char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
         }
@@ -126,7 +163,9 @@ internal sealed class WorkRun(ChildCommand command, FollowUpFiles followUps, str
     internal static string Headline(string text)
     {
         string[] lines = text.Trim().Split('\n');
-        int stack = Array.FindIndex(lines, line => line.StartsWith(' ') && line.TrimStart().StartsWith("at ", StringComparison.Ordinal));
+        int stack = Array.FindIndex(lines, line =>
+            line.StartsWith(' ') && line.TrimStart().StartsWith("at ", StringComparison.Ordinal)
+        );
         return lines[stack > 0 ? stack - 1 : lines.Length - 1].Trim();
     }
 }

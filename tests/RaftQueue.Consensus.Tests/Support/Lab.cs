@@ -13,11 +13,16 @@ internal sealed class Lab : ISimWorld
     public Lab(int nodes, bool bootstrap = true)
     {
         Checks = new SafetyChecks(this);
-        for (int id = 1; id <= nodes; id++) _nodes.Add(new SimNode(this, Entries.Member(id)));
-        if (!bootstrap) return;
-        foreach (SimNode node in _nodes) node.Start();
-        foreach (SimNode node in _nodes) node.Bootstrap(Entries.Voters([.. Enumerable.Range(1, nodes)]));
-        foreach (SimNode node in _nodes) node.Drain();
+        for (int id = 1; id <= nodes; id++)
+            _nodes.Add(new SimNode(this, Entries.Member(id)));
+        if (!bootstrap)
+            return;
+        foreach (SimNode node in _nodes)
+            node.Start();
+        foreach (SimNode node in _nodes)
+            node.Bootstrap(Entries.Voters([.. Enumerable.Range(1, nodes)]));
+        foreach (SimNode node in _nodes)
+            node.Drain();
     }
 
     public IRandomSource Random { get; } = new SplitMix64(7);
@@ -55,7 +60,8 @@ internal sealed class Lab : ISimWorld
 
     public void Isolate(int node)
     {
-        for (int other = 1; other <= _nodes.Count; other++) Cut(node, other);
+        for (int other = 1; other <= _nodes.Count; other++)
+            Cut(node, other);
     }
 
     public void HealLinks() => Cuts.Clear();
@@ -68,12 +74,15 @@ internal sealed class Lab : ISimWorld
             foreach (SimNode node in _nodes)
             {
                 node.Drain();
-                if (!StuckDisks.Contains(node.Id.Value)) node.Sync(100);
+                if (!StuckDisks.Contains(node.Id.Value))
+                    node.Sync(100);
                 node.Drain();
             }
 
-            if (InFlight.Count > 0) DeliverAt(0);
-            else if (_nodes.TrueForAll(node => node.Disk.PendingWrites == 0 || StuckDisks.Contains(node.Id.Value))) return;
+            if (InFlight.Count > 0)
+                DeliverAt(0);
+            else if (_nodes.TrueForAll(node => node.Disk.PendingWrites == 0 || StuckDisks.Contains(node.Id.Value)))
+                return;
         }
 
         Assert.Fail("the nodes never stopped sending messages");
@@ -85,7 +94,11 @@ internal sealed class Lab : ISimWorld
     public int Deliver(Func<Message, bool> filter)
     {
         int count = 0;
-        for (int at = InFlight.FindIndex(packet => filter(packet.Message)); at >= 0; at = InFlight.FindIndex(packet => filter(packet.Message)))
+        for (
+            int at = InFlight.FindIndex(packet => filter(packet.Message));
+            at >= 0;
+            at = InFlight.FindIndex(packet => filter(packet.Message))
+        )
         {
             DeliverAt(at);
             Assert.True(++count < 10_000, "the nodes never stopped sending messages");
@@ -106,10 +119,11 @@ internal sealed class Lab : ISimWorld
     /// <summary>Advances the time on all nodes in small steps.</summary>
     public void Advance(long ms)
     {
-        for (long end = NowMs + ms; NowMs < end;)
+        for (long end = NowMs + ms; NowMs < end; )
         {
             NowMs = Math.Min(end, NowMs + 5);
-            foreach (SimNode node in _nodes) node.Core?.Tick(NowMs);
+            foreach (SimNode node in _nodes)
+                node.Core?.Tick(NowMs);
             Settle();
         }
     }
@@ -129,7 +143,8 @@ internal sealed class Lab : ISimWorld
 
     public void Propose(int leader, int count = 1, int extraBytes = 0)
     {
-        for (int i = 0; i < count; i++) Assert.True(Node(leader).Propose((ulong)NowMs + (ulong)i, extraBytes));
+        for (int i = 0; i < count; i++)
+            Assert.True(Node(leader).Propose((ulong)NowMs + (ulong)i, extraBytes));
         Node(leader).Drain();
     }
 
@@ -142,8 +157,7 @@ internal sealed class Lab : ISimWorld
         SimDisk disk = Node(id).Disk;
         disk.Save(new HardState(new Term(term), NodeId.None));
         MembershipRecord members = Entries.Voters([.. Enumerable.Range(1, _nodes.Count)]);
-        disk.Append(
-        [
+        disk.Append([
             LogEntry.ForMembership(Entries.Shard, new Term(terms[0]), new LogIndex(1), 0, members),
             .. terms.Skip(1).Select((entryTerm, i) => Entries.Job(entryTerm, i + 2, (ulong)entryTerm, extraBytes: 350)),
         ]);
@@ -154,7 +168,8 @@ internal sealed class Lab : ISimWorld
     public long[] TermsOf(int id)
     {
         var terms = new List<long>();
-        for (long at = 1; Node(id).Disk.TermAt(new LogIndex(at)) is { } term; at++) terms.Add(term.Value);
+        for (long at = 1; Node(id).Disk.TermAt(new LogIndex(at)) is { } term; at++)
+            terms.Add(term.Value);
         return [.. terms];
     }
 
@@ -163,7 +178,8 @@ internal sealed class Lab : ISimWorld
         (Message message, Incarnation from) = InFlight[at];
         InFlight.RemoveAt(at);
         SimNode to = Node(message.To);
-        if (to.Core is null || Cuts.Contains((message.From.Value, message.To.Value))) return;
+        if (to.Core is null || Cuts.Contains((message.From.Value, message.To.Value)))
+            return;
         message.FromIncarnation = from;
         to.Core.Step(message, NowMs);
         to.Drain();

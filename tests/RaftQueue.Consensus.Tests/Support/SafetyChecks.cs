@@ -26,7 +26,8 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     {
         for (int i = (int)index.Value - 1; i >= 0; i--)
         {
-            if (_committed[i].Membership is { } record) return record;
+            if (_committed[i].Membership is { } record)
+                return record;
         }
 
         return null;
@@ -41,9 +42,14 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             if (!_entries.TryAdd((entry.Index, entry.Term), (entry, before)))
             {
                 (LogEntry known, Term knownBefore) = _entries[(entry.Index, entry.Term)];
-                Assert.True(knownBefore == before, $"log matching: {entry} is preceded by term {before} in one log and by term {knownBefore} in another");
                 Assert.True(
-                    ReferenceEquals(known, entry) || known.Bytes.Span.SequenceEqual(entry.Bytes.Span), $"log matching: two different entries are both {entry}");
+                    knownBefore == before,
+                    $"log matching: {entry} is preceded by term {before} in one log and by term {knownBefore} in another"
+                );
+                Assert.True(
+                    ReferenceEquals(known, entry) || known.Bytes.Span.SequenceEqual(entry.Bytes.Span),
+                    $"log matching: two different entries are both {entry}"
+                );
             }
 
             before = entry.Term;
@@ -53,7 +59,10 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     public void MessageSent(SimNode node, RaftNode core, Message message)
     {
         bool isPreVote = message.Kind is MessageKind.PreVote or MessageKind.PreVoteReply;
-        Assert.True(isPreVote || message.Term <= node.Disk.DurableHardState.Term, $"{message.Kind} was sent in a term that is not durable");
+        Assert.True(
+            isPreVote || message.Term <= node.Disk.DurableHardState.Term,
+            $"{message.Kind} was sent in a term that is not durable"
+        );
         Assert.True(isPreVote || message.Term <= core.Term, "a message was sent with a future term");
         switch (message.Kind)
         {
@@ -66,8 +75,10 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             case MessageKind.AppendReply when !message.Reject:
                 Term? term = node.Disk.TermAt(message.Index);
                 Assert.True(
-                    message.Index <= node.Disk.CheckpointIndex || (term is { } held && node.Disk.HoldsDurably(message.Index, held)),
-                    $"acknowledged {message.Index} before it is durable");
+                    message.Index <= node.Disk.CheckpointIndex
+                        || (term is { } held && node.Disk.HoldsDurably(message.Index, held)),
+                    $"acknowledged {message.Index} before it is durable"
+                );
                 break;
         }
     }
@@ -75,22 +86,31 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     public void ReadResolved(SimNode node, ReadResult read)
     {
         Assert.True(node.Reads.Remove(read.Context, out LogIndex committedAtRequest), "a read must be resolved only once");
-        if (!read.Granted) return;
+        if (!read.Granted)
+            return;
         ReadsGranted++;
-        Assert.True(read.Index >= committedAtRequest, $"stale read: granted at {read.Index}, but {committedAtRequest} was already committed when it was requested");
+        Assert.True(
+            read.Index >= committedAtRequest,
+            $"stale read: granted at {read.Index}, but {committedAtRequest} was already committed when it was requested"
+        );
     }
 
     public void AfterDrain(SimNode node, RaftNode core)
     {
         if (core.Role == Role.Leader && _leaders.TryAdd(core.Term, node.Info.Incarnation))
         {
-            Assert.True(node.Disk.DurableHardState == new HardState(core.Term, node.Id), "a leader counted its own vote before that was durable");
+            Assert.True(
+                node.Disk.DurableHardState == new HardState(core.Term, node.Id),
+                "a leader counted its own vote before that was durable"
+            );
             AssertLeaderCompleteness(node, core);
         }
 
-        if (core.Role == Role.Leader) Assert.True(_leaders[core.Term] == node.Info.Incarnation, $"two leaders in term {core.Term}");
+        if (core.Role == Role.Leader)
+            Assert.True(_leaders[core.Term] == node.Info.Incarnation, $"two leaders in term {core.Term}");
         Assert.True(core.CommitIndex >= node.Checked, "the commit index decreased");
-        for (LogIndex at = node.Checked.Next; at <= core.CommitIndex; at = at.Next) CheckCommit(node, core, at);
+        for (LogIndex at = node.Checked.Next; at <= core.CommitIndex; at = at.Next)
+            CheckCommit(node, core, at);
         node.Checked = core.CommitIndex;
     }
 
@@ -107,9 +127,13 @@ internal sealed class SafetyChecks(ISimWorld cluster)
 
         // A leader may commit and step down before its effects are drained. A follower only learns of entries that a leader has
         // committed.
-        Assert.True(at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation), "only a leader may commit a new entry");
+        Assert.True(
+            at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation),
+            "only a leader may commit a new entry"
+        );
         _committed.Add(entry);
-        if (at == core.CommitIndex && core.Role == Role.Leader) AssertDurableOnQuorum(core, at, entry.Term);
+        if (at == core.CommitIndex && core.Role == Role.Leader)
+            AssertDurableOnQuorum(core, at, entry.Term);
     }
 
     private void AssertDurableOnQuorum(RaftNode core, LogIndex at, Term term)
@@ -117,10 +141,12 @@ internal sealed class SafetyChecks(ISimWorld cluster)
         MembershipRecord members = core.Membership!;
 
         // The quorum cannot be verified if a disk that acknowledged the entry has been wiped since.
-        if (members.Voters.Concat(members.Outgoing).Any(voter => cluster.Node(voter.Id).Info.Incarnation != voter.Incarnation)) return;
+        if (members.Voters.Concat(members.Outgoing).Any(voter => cluster.Node(voter.Id).Info.Incarnation != voter.Incarnation))
+            return;
         foreach (IReadOnlyList<MemberInfo> half in new[] { members.Voters, members.Outgoing })
         {
-            if (half.Count == 0) continue;
+            if (half.Count == 0)
+                continue;
             int holders = half.Count(voter => cluster.Node(voter.Id).Disk.HoldsDurably(at, term));
             Assert.True(holders > half.Count / 2, $"{at} committed but durable on {holders} of {half.Count}");
         }
@@ -132,8 +158,12 @@ internal sealed class SafetyChecks(ISimWorld cluster)
     {
         for (LogIndex at = node.Disk.CheckpointIndex.Next; at <= HighestCommitted; at = at.Next)
         {
-            if (Committed(at).Term >= core.Term) break;
-            Assert.True(node.Disk.TermAt(at) == Committed(at).Term, $"the leader of {core.Term} lacks the committed {Committed(at)}");
+            if (Committed(at).Term >= core.Term)
+                break;
+            Assert.True(
+                node.Disk.TermAt(at) == Committed(at).Term,
+                $"the leader of {core.Term} lacks the committed {Committed(at)}"
+            );
         }
     }
 

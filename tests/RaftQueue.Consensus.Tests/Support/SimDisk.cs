@@ -46,7 +46,8 @@ internal sealed class SimDisk : IStoredLog
         for (LogIndex at = from; at <= to && _view.EntryAt(at) is { } entry; at = at.Next)
         {
             bytes += entry.SizeBytes;
-            if (count > 0 && bytes > maxBytes) break;
+            if (count > 0 && bytes > maxBytes)
+                break;
             into.Add(entry);
             count++;
         }
@@ -76,7 +77,9 @@ internal sealed class SimDisk : IStoredLog
 
     /// <summary>Returns whether the entry would survive a crash now.</summary>
     public bool HoldsDurably(LogIndex index, Term term) =>
-        index.Value == 0 || _durable.TermAt(index) == term || (CheckpointIndex >= index && (CheckpointIndex > index || CheckpointTerm == term));
+        index.Value == 0
+        || _durable.TermAt(index) == term
+        || (CheckpointIndex >= index && (CheckpointIndex > index || CheckpointTerm == term));
 
     public void Save(HardState state) => Queue(new Write(state, null, null));
 
@@ -110,8 +113,10 @@ internal sealed class SimDisk : IStoredLog
         for (; writes > 0 && _pending.TryDequeue(out Write? write); writes--)
         {
             _durable.Apply(write);
-            if (write.State is not null) state = write.State;
-            if (write.Entries is { } entries) log = (entries[^1].Index, entries[^1].Term);
+            if (write.State is not null)
+                state = write.State;
+            if (write.Entries is { } entries)
+                log = (entries[^1].Index, entries[^1].Term);
         }
 
         return (state, log);
@@ -159,23 +164,27 @@ internal sealed class SimDisk : IStoredLog
         public void Release(LogIndex upTo)
         {
             int count = (int)Math.Clamp(upTo - First + 1, 0, Entries.Count);
-            if (count > 0) _baseTerm = Entries[count - 1].Term;
+            if (count > 0)
+                _baseTerm = Entries[count - 1].Term;
             Entries.RemoveRange(0, count);
             First += count;
         }
 
         public void Apply(Write write)
         {
-            if (write.State is { } state) HardState = state;
+            if (write.State is { } state)
+                HardState = state;
             if (write.Restart is { } restart)
             {
-                if (TermAt(restart.Index) == restart.Term) return;
+                if (TermAt(restart.Index) == restart.Term)
+                    return;
                 Entries = [];
                 First = restart.Index.Next;
                 _baseTerm = restart.Term;
             }
 
-            if (write.Entries is not { } entries) return;
+            if (write.Entries is not { } entries)
+                return;
             int keep = (int)(entries[0].Index - First);
             Assert.True(keep >= 0 && keep <= Entries.Count, "a write must extend or overwrite the log without a gap");
             Entries.RemoveRange(keep, Entries.Count - keep);

@@ -50,7 +50,8 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Core = new RaftNode(options, start, Disk, cluster.Random, cluster.NowMs);
         Checked = Core.CommitIndex;
         cluster.Trace?.Invoke($"start {Show.Text(this, Core)}");
-        if (Disk.Bootstrap is { } initial) Core.Bootstrap(initial, cluster.NowMs);
+        if (Disk.Bootstrap is { } initial)
+            Core.Bootstrap(initial, cluster.NowMs);
         Drain();
     }
 
@@ -82,8 +83,10 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     public void Sync(int writes)
     {
         (HardState? state, (LogIndex Index, Term Term)? log) = Disk.Sync(writes);
-        if (state is { } saved) Core?.HardStatePersisted(saved, cluster.NowMs);
-        if (log is { } end) Core?.Persisted(end.Index, end.Term, cluster.NowMs);
+        if (state is { } saved)
+            Core?.HardStatePersisted(saved, cluster.NowMs);
+        if (log is { } end)
+            Core?.Persisted(end.Index, end.Term, cluster.NowMs);
     }
 
     public void RequestRead()
@@ -95,7 +98,8 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
 
     public bool Propose(ulong payload, int extraBytes, bool awaitedElsewhere = true)
     {
-        if (Core is not { Role: Role.Leader } core) return false;
+        if (Core is not { Role: Role.Leader } core)
+            return false;
         LogEntry entry = Entries.Job(core.Term.Value, core.LastIndex.Value + 1, payload, extraBytes);
         return core.Propose(entry, cluster.NowMs, awaitedElsewhere) == ProposeResult.Accepted;
     }
@@ -103,10 +107,12 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// <summary>Takes a checkpoint of the entries that are committed and locally durable, and releases older entries.</summary>
     public void TakeCheckpoint()
     {
-        if (Core is not { } core) return;
+        if (Core is not { } core)
+            return;
         Drain();
         LogIndex index = LogIndex.Min(core.CommitIndex, core.DurableIndex);
-        if (index <= Disk.CheckpointIndex || Disk.TermAt(index) is not { } term) return;
+        if (index <= Disk.CheckpointIndex || Disk.TermAt(index) is not { } term)
+            return;
         MembershipRecord? membership = cluster.Checks.MembershipAt(index);
         Assert.NotNull(membership);
         Disk.SaveCheckpoint(index, term, membership);
@@ -119,7 +125,8 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// </summary>
     public void Receive(LogIndex index, Term term, MembershipRecord membership, bool crashInside)
     {
-        if (Core is not { } core || index <= core.CommitIndex) return;
+        if (Core is not { } core || index <= core.CommitIndex)
+            return;
         Drain();
         Disk.SaveCheckpoint(index, term, membership);
         if (crashInside)
@@ -136,12 +143,12 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// <summary>Processes the core's effects, as the replica loop does after a batch of inputs.</summary>
     public void Drain()
     {
-        if (Core is not { } core) return;
+        if (Core is not { } core)
+            return;
         do
         {
             TakeEffects(core);
-        }
-        while (ProposeRequiredEntry(core));
+        } while (ProposeRequiredEntry(core));
 
         cluster.Trace?.Invoke("  " + Show.Text(this, core));
         cluster.Checks.AfterDrain(this, core);
@@ -150,9 +157,12 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     private void TakeEffects(RaftNode core)
     {
         Effects effects = core.Effects;
-        if (effects.HardStateToSave is { } state) Disk.Save(state);
-        if (effects.LogFloor is { } floor) VoteFloor = floor;
-        if (effects.LogRestart is { } restart) Disk.RestartAt(restart.Index, restart.Term);
+        if (effects.HardStateToSave is { } state)
+            Disk.Save(state);
+        if (effects.LogFloor is { } floor)
+            VoteFloor = floor;
+        if (effects.LogRestart is { } restart)
+            Disk.RestartAt(restart.Index, restart.Term);
         if (effects.EntriesToWrite.Count > 0)
         {
             cluster.Checks.Written(effects.EntriesToWrite, Disk);
@@ -165,20 +175,25 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
             cluster.Send(this, message);
         }
 
-        foreach (ReadResult read in effects.Reads) cluster.Checks.ReadResolved(this, read);
-        if (effects.Checkpoint is { } needed) cluster.Fetch(this, needed);
+        foreach (ReadResult read in effects.Reads)
+            cluster.Checks.ReadResolved(this, read);
+        if (effects.Checkpoint is { } needed)
+            cluster.Fetch(this, needed);
         effects.Clear();
     }
 
     private bool ProposeRequiredEntry(RaftNode core)
     {
-        if (core.IsTransferring) return false;
+        if (core.IsTransferring)
+            return false;
         if (core.WantsMembership is { } wanted)
         {
-            return core.Propose(LogEntry.ForMembership(Entries.Shard, core.Term, core.LastIndex.Next, 0, wanted), cluster.NowMs) == ProposeResult.Accepted;
+            return core.Propose(LogEntry.ForMembership(Entries.Shard, core.Term, core.LastIndex.Next, 0, wanted), cluster.NowMs)
+                == ProposeResult.Accepted;
         }
 
         return core.WantsTermStart
-            && core.Propose(LogEntry.TermStart(Entries.Shard, core.Term, core.LastIndex.Next, 0), cluster.NowMs) == ProposeResult.Accepted;
+            && core.Propose(LogEntry.TermStart(Entries.Shard, core.Term, core.LastIndex.Next, 0), cluster.NowMs)
+                == ProposeResult.Accepted;
     }
 }

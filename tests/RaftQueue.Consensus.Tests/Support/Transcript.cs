@@ -26,8 +26,10 @@ internal sealed class Transcript
         var transcript = new Transcript();
         foreach (string line in lines)
         {
-            if (line.StartsWith("> ", StringComparison.Ordinal)) transcript.Command(line);
-            else if (line.StartsWith('#') || line.Length == 0) transcript._text.AppendLine(line);
+            if (line.StartsWith("> ", StringComparison.Ordinal))
+                transcript.Command(line);
+            else if (line.StartsWith('#') || line.Length == 0)
+                transcript._text.AppendLine(line);
         }
 
         return transcript._text.ToString();
@@ -61,7 +63,8 @@ internal sealed class Transcript
                 Node.RequestRead((ulong)words.Number(), _nowMs);
                 break;
             case "transfer":
-                if (!Node.TransferLeadership(new NodeId((int)words.Number()), _nowMs)) _text.AppendLine("refused");
+                if (!Node.TransferLeadership(new NodeId((int)words.Number()), _nowMs))
+                    _text.AppendLine("refused");
                 break;
             case "step":
                 Node.StepDown("told", _nowMs);
@@ -93,7 +96,9 @@ internal sealed class Transcript
             switch (words.Take())
             {
                 case "voters":
-                    members = Entries.Voters([.. words.Take().Split(',').Select(id => int.Parse(id, CultureInfo.InvariantCulture))]);
+                    members = Entries.Voters([
+                        .. words.Take().Split(',').Select(id => int.Parse(id, CultureInfo.InvariantCulture)),
+                    ]);
                     break;
                 case "term":
                     term = new Term(words.Number());
@@ -103,8 +108,7 @@ internal sealed class Transcript
                     break;
                 case "log":
                     long[] terms = [.. words.Take().Split(',').Select(text => long.Parse(text, CultureInfo.InvariantCulture))];
-                    _disk.Append(
-                    [
+                    _disk.Append([
                         LogEntry.ForMembership(Entries.Shard, new Term(terms[0]), new LogIndex(1), 0, members!),
                         .. terms.Skip(1).Select((entryTerm, i) => Entries.Job(entryTerm, i + 2, 0)),
                     ]);
@@ -112,9 +116,15 @@ internal sealed class Transcript
             }
         }
 
-        var options = new RaftOptions { Self = _self, SelfIncarnation = Entries.Member(_self.Value).Incarnation, Shard = Entries.Shard };
+        var options = new RaftOptions
+        {
+            Self = _self,
+            SelfIncarnation = Entries.Member(_self.Value).Incarnation,
+            Shard = Entries.Shard,
+        };
         _node = new RaftNode(options, new RaftStart { HardState = new HardState(term, vote) }, _disk, new SplitMix64(1), 0);
-        if (_disk.IsBlank && members is not null) _node.Bootstrap(members, 0);
+        if (_disk.IsBlank && members is not null)
+            _node.Bootstrap(members, 0);
     }
 
     private void Propose(Words words)
@@ -140,10 +150,13 @@ internal sealed class Transcript
     {
         NodeId from = default;
         Term term = default;
-        (Term Term, LogIndex Index) at = default, hint = default;
+        (Term Term, LogIndex Index) at = default,
+            hint = default;
         List<LogEntry> entries = [];
-        long commit = 0, round = 0;
-        bool reject = false, force = false;
+        long commit = 0,
+            round = 0;
+        bool reject = false,
+            force = false;
         while (!words.IsEmpty)
         {
             switch (words.Take())
@@ -161,7 +174,13 @@ internal sealed class Transcript
                     hint = words.Position();
                     break;
                 case "entries":
-                    entries.AddRange(words.Take().Split(',').Select(Words.ParsePosition).Select(position => Entries.Job(position.Term.Value, position.Index.Value, 0)));
+                    entries.AddRange(
+                        words
+                            .Take()
+                            .Split(',')
+                            .Select(Words.ParsePosition)
+                            .Select(position => Entries.Job(position.Term.Value, position.Index.Value, 0))
+                    );
                     break;
                 case "commit":
                     commit = words.Number();
@@ -201,8 +220,10 @@ internal sealed class Transcript
     private void ShowEffects()
     {
         Effects effects = Node.Effects;
-        if (effects.IsEmpty) _text.AppendLine("nothing");
-        if (effects.RoleChanged) _text.AppendLine(CultureInfo.InvariantCulture, $"now {Node.Role} term {Node.Term} leader {Node.Leader}");
+        if (effects.IsEmpty)
+            _text.AppendLine("nothing");
+        if (effects.RoleChanged)
+            _text.AppendLine(CultureInfo.InvariantCulture, $"now {Node.Role} term {Node.Term} leader {Node.Leader}");
         if (effects.HardStateToSave is { } state)
         {
             _saving = state;
@@ -215,14 +236,20 @@ internal sealed class Transcript
             _disk.Append(effects.EntriesToWrite);
         }
 
-        foreach (Message message in effects.Messages) _text.AppendLine("send " + Show.Text(message));
-        if (effects.CommitAdvanced) _text.AppendLine(CultureInfo.InvariantCulture, $"committed {Node.CommitIndex}");
+        foreach (Message message in effects.Messages)
+            _text.AppendLine("send " + Show.Text(message));
+        if (effects.CommitAdvanced)
+            _text.AppendLine(CultureInfo.InvariantCulture, $"committed {Node.CommitIndex}");
         foreach (ReadResult read in effects.Reads)
         {
-            _text.AppendLine(CultureInfo.InvariantCulture, $"read {read.Context} {(read.Granted ? $"granted at {read.Index}" : "refused")}");
+            _text.AppendLine(
+                CultureInfo.InvariantCulture,
+                $"read {read.Context} {(read.Granted ? $"granted at {read.Index}" : "refused")}"
+            );
         }
 
-        if (effects.Checkpoint is { } needed) _text.AppendLine(CultureInfo.InvariantCulture, $"fetch checkpoint {needed.Index} from {needed.From}");
+        if (effects.Checkpoint is { } needed)
+            _text.AppendLine(CultureInfo.InvariantCulture, $"fetch checkpoint {needed.Index} from {needed.From}");
         effects.Clear();
     }
 
@@ -244,7 +271,10 @@ internal sealed class Transcript
         public static (Term Term, LogIndex Index) ParsePosition(string text)
         {
             string[] parts = text.Split('/');
-            return (new Term(long.Parse(parts[0], CultureInfo.InvariantCulture)), new LogIndex(long.Parse(parts[1], CultureInfo.InvariantCulture)));
+            return (
+                new Term(long.Parse(parts[0], CultureInfo.InvariantCulture)),
+                new LogIndex(long.Parse(parts[1], CultureInfo.InvariantCulture))
+            );
         }
     }
 }

@@ -32,7 +32,9 @@ internal sealed class FaktoryClient : IDisposable
         Stream stream = socket.GetStream();
         if (certificate is not null)
         {
-            var secure = new SslStream(stream, leaveInnerStreamOpen: false, (_, presented, _, _) => certificate.RawDataMemory.Span.SequenceEqual(presented!.GetRawCertData()));
+            var secure = new SslStream(stream, leaveInnerStreamOpen: false, (_, presented, _, _) =>
+                certificate.RawDataMemory.Span.SequenceEqual(presented!.GetRawCertData())
+            );
             await secure.AuthenticateAsClientAsync("node1");
             stream = secure;
         }
@@ -50,8 +52,10 @@ internal sealed class FaktoryClient : IDisposable
     {
         FaktoryClient client = await DialAsync(address);
         var hello = new JsonObject { ["v"] = 2 };
-        if (worker is not null) hello["wid"] = worker;
-        if (password is not null) hello["pwdhash"] = client.Hash(password);
+        if (worker is not null)
+            hello["wid"] = worker;
+        if (password is not null)
+            hello["pwdhash"] = client.Hash(password);
         Assert.Equal("+OK", await client.RequestAsync($"HELLO {hello.ToJsonString()}"));
         return client;
     }
@@ -60,7 +64,8 @@ internal sealed class FaktoryClient : IDisposable
     public string Hash(string password)
     {
         byte[] hash = Encoding.UTF8.GetBytes(password + Greeting["s"]!.GetValue<string>());
-        for (int i = Greeting["i"]!.GetValue<int>(); i > 0; i--) hash = SHA256.HashData(hash);
+        for (int i = Greeting["i"]!.GetValue<int>(); i > 0; i--)
+            hash = SHA256.HashData(hash);
         return Convert.ToHexStringLower(hash);
     }
 
@@ -82,7 +87,8 @@ internal sealed class FaktoryClient : IDisposable
     public async Task<JsonNode?> FetchAsync(params string[] queues)
     {
         string response = (await RequestAsync($"FETCH {string.Join(' ', queues)}"))!;
-        if (response == "$-1") return null;
+        if (response == "$-1")
+            return null;
         Assert.StartsWith("{", response, StringComparison.Ordinal);
         return JsonNode.Parse(response);
     }
@@ -92,7 +98,8 @@ internal sealed class FaktoryClient : IDisposable
     {
         for (int i = 0; i < 15; i++)
         {
-            if (await FetchAsync(queues) is { } job) return job;
+            if (await FetchAsync(queues) is { } job)
+                return job;
         }
 
         throw new TimeoutException("No job was fetched in time.");
@@ -105,8 +112,10 @@ internal sealed class FaktoryClient : IDisposable
     public async Task<string?> ReadAsync()
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(40));
-        if (await ReadLineAsync(timeout.Token) is not { } line) return null;
-        if (line[0] != '$' || line == "$-1") return line;
+        if (await ReadLineAsync(timeout.Token) is not { } line)
+            return null;
+        if (line[0] != '$' || line == "$-1")
+            return line;
         byte[] text = new byte[int.Parse(line[1..], CultureInfo.InvariantCulture) + 2];
         await _stream.ReadExactlyAsync(text, timeout.Token);
         Assert.Equal("\r\n", Encoding.UTF8.GetString(text[^2..]));
@@ -129,8 +138,10 @@ internal sealed class FaktoryClient : IDisposable
         {
             while (await _stream.ReadAsync(next, timeout) == 1)
             {
-                if (next[0] != '\n') line.Add(next[0]);
-                else return Encoding.UTF8.GetString([.. line]).TrimEnd('\r');
+                if (next[0] != '\n')
+                    line.Add(next[0]);
+                else
+                    return Encoding.UTF8.GetString([.. line]).TrimEnd('\r');
             }
         }
         catch (IOException)

@@ -8,9 +8,7 @@ public sealed class FaktoryNode : IAsyncLifetime
     private readonly TestNode _node;
 
     public FaktoryNode()
-        : this([])
-    {
-    }
+        : this([]) { }
 
     internal FaktoryNode(Dictionary<string, string?> extra)
     {

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Server.Hosting;
 using RaftQueue.Cli.Tests;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
@@ -14,7 +14,9 @@ internal sealed class ThreeNodes : IAsyncDisposable
 
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
     private readonly string[] _addresses =
-        [.. Enumerable.Range(Scratch.FreePorts(2 * Count), 2 * Count).Select(port => $"127.0.0.1:{port}")];
+    [
+        .. Enumerable.Range(Scratch.FreePorts(2 * Count), 2 * Count).Select(port => $"127.0.0.1:{port}"),
+    ];
     private readonly RaftQueueHost?[] _hosts = new RaftQueueHost?[Count];
 
     /// <summary>Returns the Faktory address of a node. Ids range from 1 to 3.</summary>
@@ -53,7 +55,8 @@ internal sealed class ThreeNodes : IAsyncDisposable
 
     public async Task StopAsync(int id)
     {
-        if (_hosts[id - 1] is { } host) await host.StopAsync("stopped by the test");
+        if (_hosts[id - 1] is { } host)
+            await host.StopAsync("stopped by the test");
         _hosts[id - 1] = null;
     }
 
@@ -62,15 +65,18 @@ internal sealed class ThreeNodes : IAsyncDisposable
     {
         while (true)
         {
-            if (Array.FindIndex(_hosts, static host => host?.Node.Status().Shards[0].Role == "leader") is >= 0 and var leader) return leader + 1;
+            if (Array.FindIndex(_hosts, static host => host?.Node.Status().Shards[0].Role == "leader") is >= 0 and var leader)
+                return leader + 1;
             await Task.Delay(50);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        for (int id = Count; id > 0; id--) await StopAsync(id);
-        if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
+        for (int id = Count; id > 0; id--)
+            await StopAsync(id);
+        if (Directory.Exists(_directory))
+            Directory.Delete(_directory, recursive: true);
     }
 
     private string PeerOf(int id) => _addresses[Count + id - 1];

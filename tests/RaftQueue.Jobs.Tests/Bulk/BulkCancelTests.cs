@@ -64,13 +64,17 @@ public sealed class BulkCancelTests : IDisposable
     public void ALeasedJobNeitherRunsAgainNorBecomesADeadLetter(CommandType end)
     {
         string letters = BulkShard.QueueOf(0, "letters");
-        _shard.Run(CommandType.PutQueue,
-            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write)
+        );
         JobId job = _shard.Enqueue(Queue, Old with { MaxAttempts = 1 })[0];
         List<LeaseToken> lease = _shard.Lease(Queue);
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
-        if (end == CommandType.Tick) _shard.Advance(1_000);
-        else _shard.Run(end, end == CommandType.Nack ? Bodies.Nack(lease) : Bodies.Release(lease));
+        if (end == CommandType.Tick)
+            _shard.Advance(1_000);
+        else
+            _shard.Run(end, end == CommandType.Nack ? Bodies.Nack(lease) : Bodies.Release(lease));
         Assert.Empty(_shard.Lease(Queue));
         Assert.Empty(_shard.Lease(letters));
         Assert.Equal("Cancelled", _shard.StateOf(job));
@@ -81,8 +85,10 @@ public sealed class BulkCancelTests : IDisposable
     public void AJobThatExpiresDoesNotBecomeADeadLetter()
     {
         string letters = BulkShard.QueueOf(0, "letters");
-        _shard.Run(CommandType.PutQueue,
-            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write));
+        _shard.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue(Queue, true, new SettingsPatch { Limits = [("deadLetterQueue", letters)] }.Write)
+        );
         _shard.Enqueue(Queue, Old with { ExpireAfterMs = 10 });
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
         _shard.Advance(10);
@@ -129,7 +135,8 @@ public sealed class BulkCancelTests : IDisposable
         JobId other = _shard.Enqueue("dead", new PlainJob { IsDead = true })[0];
         OperationId redrive = _shard.Begin(CommandType.Redrive, "dead");
         OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged with { Queue = "dead" });
-        while (!_shard.IsDone(cancel)) _shard.Advance(0);
+        while (!_shard.IsDone(cancel))
+            _shard.Advance(0);
         Assert.False(_shard.IsDone(redrive));
         _shard.FinishOperations();
         Assert.Equal(other, Assert.Single(_shard.Lease("dead", 300)).Job);

@@ -11,7 +11,9 @@ public sealed class BulkOrderTests : IDisposable
 
     private static readonly string Source = BulkShard.QueueOf(0, "source");
     private static readonly PlainJob[] Numbered =
-        [.. Enumerable.Range(0, Jobs).Select(i => new PlainJob { Payload = $"\"n{i}\"" })];
+    [
+        .. Enumerable.Range(0, Jobs).Select(i => new PlainJob { Payload = $"\"n{i}\"" }),
+    ];
 
     private readonly Shard _shard = BulkShard.Create(jobsPerEntry: 1);
 
@@ -26,7 +28,9 @@ public sealed class BulkOrderTests : IDisposable
     {
         // Neither the due times nor the priorities follow the enqueue order.
         List<JobId> jobs = _shard.EnqueueIntoReusedSlots(
-            Source, [.. Numbered.Select((job, i) => job with { Priority = i % 3, DelayMs = i % 2 * (10_000 - i) })]);
+            Source,
+            [.. Numbered.Select((job, i) => job with { Priority = i % 3, DelayMs = i % 2 * (10_000 - i) })]
+        );
         AssertProcessedInOrder(jobs, action, allQueues);
     }
 
@@ -71,7 +75,8 @@ public sealed class BulkOrderTests : IDisposable
             Assert.InRange(round, 0, Jobs);
             foreach (ShardMessage message in _shard.Store.Messages().Reverse().ToList())
             {
-                if (!other.Run(message.Type, message.Body).StartsWith("Ok", StringComparison.Ordinal)) continue;
+                if (!other.Run(message.Type, message.Body).StartsWith("Ok", StringComparison.Ordinal))
+                    continue;
                 _shard.Run(CommandType.Delivered, Bodies.Delivered(message.From, other.Ids[0]));
             }
         }

@@ -14,13 +14,18 @@ internal static class BulkShard
     {
         var shard = new Shard();
         shard.Run(
-            CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2, OperationJobsPerEntry = jobsPerEntry }));
+            CommandType.Settings,
+            Bodies.Settings(new ReplicatedSettings { Shards = 2, OperationJobsPerEntry = jobsPerEntry })
+        );
         return shard;
     }
 
     /// <summary>Returns a queue name that belongs to the given shard in a cluster of two shards.</summary>
-    public static string QueueOf(int shard, string prefix) => Enumerable.Range(0, 100).Select(i => $"{prefix}{i}")
-        .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard);
+    public static string QueueOf(int shard, string prefix) =>
+        Enumerable
+            .Range(0, 100)
+            .Select(i => $"{prefix}{i}")
+            .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard);
 
     /// <summary>
     /// Enqueues jobs one at a time, each into a lower storage slot than its predecessor, as happens on a used cluster.

@@ -36,7 +36,9 @@ public sealed class BulkSharingTests : IDisposable
         _shard.EnqueueMany("small", 100);
         Assert.Equal("done 100/100/0", _shard.Replica.Operation(_shard.Begin(BulkAction.Delete, new ModelFilter())));
         Assert.Equal(
-            "done 100/100/0", _shard.Replica.Operation(_shard.Begin(BulkAction.Cancel, new ModelFilter { Queue = "small" })));
+            "done 100/100/0",
+            _shard.Replica.Operation(_shard.Begin(BulkAction.Cancel, new ModelFilter { Queue = "small" }))
+        );
     }
 
     [Fact]
@@ -47,8 +49,10 @@ public sealed class BulkSharingTests : IDisposable
         int scanningEntries = 0;
         int processingEntries = 0;
 
-        for (; _shard.Replica.Operation(purge) == "running 0/0/0"; scanningEntries++) _shard.Advance(0);
-        for (; !_shard.IsDone(purge); processingEntries++) _shard.Advance(0);
+        for (; _shard.Replica.Operation(purge) == "running 0/0/0"; scanningEntries++)
+            _shard.Advance(0);
+        for (; !_shard.IsDone(purge); processingEntries++)
+            _shard.Advance(0);
 
         // Both phases access pages at random, so a larger batch in the scan would delay every other command in its entry.
         Assert.InRange(scanningEntries, processingEntries / 2, processingEntries);
@@ -58,11 +62,13 @@ public sealed class BulkSharingTests : IDisposable
     public void OperationsTakeTurnsIfAnEntryHasCapacityForOnlyOne()
     {
         using Shard shard = BulkShard.Create(jobsPerEntry: 1);
-        foreach (string queue in new[] { "a", "b", "c" }) shard.EnqueueMany(queue, queue == "b" ? 2 : 200);
+        foreach (string queue in new[] { "a", "b", "c" })
+            shard.EnqueueMany(queue, queue == "b" ? 2 : 200);
         shard.Begin(CommandType.Purge, "a");
         OperationId small = shard.Begin(CommandType.Purge, "b");
         shard.Begin(CommandType.Purge, "c");
-        for (int entry = 0; entry < 15; entry++) shard.Advance(0);
+        for (int entry = 0; entry < 15; entry++)
+            shard.Advance(0);
         Assert.Equal("done 2/2/0", shard.Replica.Operation(small));
     }
 
@@ -72,7 +78,8 @@ public sealed class BulkSharingTests : IDisposable
         using Shard shard = BulkShard.Create(jobsPerEntry: 1);
         shard.EnqueueMany("q", 10, new PlainJob { DelayMs = 1_000 });
         OperationId purge = shard.Begin(CommandType.Purge, "q");
-        for (int entry = 0; entry < 20; entry++) shard.EnqueueMany("q", 100, new PlainJob { DelayMs = 2_000 });
+        for (int entry = 0; entry < 20; entry++)
+            shard.EnqueueMany("q", 100, new PlainJob { DelayMs = 2_000 });
         Assert.Equal("done 10/10/0", shard.Replica.Operation(purge));
     }
 
@@ -82,9 +89,13 @@ public sealed class BulkSharingTests : IDisposable
         using Shard shard = BulkShard.Create(jobsPerEntry: 1);
         shard.EnqueueMany("q", 500);
         var nothing = new ModelFilter { Queue = "q", Type = "absent" };
-        for (int i = 0; i < MaxRunning; i++) shard.Begin(BulkAction.Cancel, nothing);
+        for (int i = 0; i < MaxRunning; i++)
+            shard.Begin(BulkAction.Cancel, nothing);
         Assert.StartsWith(
-            "OperationsFull", shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, nothing)), StringComparison.Ordinal);
+            "OperationsFull",
+            shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, nothing)),
+            StringComparison.Ordinal
+        );
         Assert.StartsWith("OperationsFull", shard.Run(CommandType.Purge, Bodies.Operation("q")), StringComparison.Ordinal);
         shard.FinishOperations();
         Assert.Equal(500, shard.Store.LeasableCount("q"u8));

@@ -13,8 +13,11 @@ public sealed class OutboxTests : IDisposable
     private readonly Shard _sender = BulkShard.Create(jobsPerEntry: 1);
     private readonly Shard _receiver = new();
 
-    public OutboxTests() => _sender.Run(
-        CommandType.PutQueue, Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write));
+    public OutboxTests() =>
+        _sender.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write)
+        );
 
     public void Dispose()
     {
@@ -31,9 +34,12 @@ public sealed class OutboxTests : IDisposable
         _sender.EnqueueMany(Source, 10);
         _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source, 10), dead: true));
         ShardMessage[] inFlight = [.. _sender.Store.Messages().Skip(7)];
-        if (deletion == CommandType.DeleteQueue) _sender.Run(deletion, Bodies.DeleteQueue(Source, force: false));
-        else if (deletion == CommandType.Purge) _sender.Begin(deletion, Source);
-        else _sender.Begin(BulkAction.Delete, new ModelFilter { Queue = Source });
+        if (deletion == CommandType.DeleteQueue)
+            _sender.Run(deletion, Bodies.DeleteQueue(Source, force: false));
+        else if (deletion == CommandType.Purge)
+            _sender.Begin(deletion, Source);
+        else
+            _sender.Begin(BulkAction.Delete, new ModelFilter { Queue = Source });
 
         Deliver(inFlight[0]); // confirmed before the deletion reaches the job
         _receiver.Run(inFlight[1].Type, inFlight[1].Body); // the confirmation is lost
@@ -58,13 +64,18 @@ public sealed class OutboxTests : IDisposable
         }
 
         _sender.Enqueue(Source, new PlainJob());
-        if (type == CommandType.DeadLetter) _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source), dead: true));
-        else _sender.Run(CommandType.Ack,
-            Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())]));
+        if (type == CommandType.DeadLetter)
+            _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source), dead: true));
+        else
+            _sender.Run(
+                CommandType.Ack,
+                Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())])
+            );
         _receiver.Run(type, Assert.Single(_sender.Store.Messages()).Body);
         _receiver.Advance(86_400_000);
 
-        foreach (LeaseToken[] batch in batches) _sender.Run(CommandType.Nack, Bodies.Nack(batch, dead: true));
+        foreach (LeaseToken[] batch in batches)
+            _sender.Run(CommandType.Nack, Bodies.Nack(batch, dead: true));
         DeliverAll();
         Assert.Equal(1 + (Batches * JobLimits.MaxMessagesInFlight), _receiver.Store.JobCount);
     }
@@ -87,7 +98,8 @@ public sealed class OutboxTests : IDisposable
 
     private void DeliverAll()
     {
-        foreach (ShardMessage message in _sender.Store.Messages().ToList()) Deliver(message);
+        foreach (ShardMessage message in _sender.Store.Messages().ToList())
+            Deliver(message);
         Assert.False(_sender.Store.HasMessages);
     }
 

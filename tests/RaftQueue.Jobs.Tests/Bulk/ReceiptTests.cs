@@ -27,13 +27,20 @@ public sealed class ReceiptTests : IDisposable
     [InlineData(CommandType.DeadLetter)]
     public void AMessageThatIsRepeatedAfterALongOutageHasNoSecondEffect(CommandType type)
     {
-        _sender.Run(CommandType.PutQueue,
-            Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write));
+        _sender.Run(
+            CommandType.PutQueue,
+            Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write)
+        );
         _sender.Enqueue(Source, new PlainJob());
-        if (type == CommandType.MovedJob) _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);
-        else if (type == CommandType.DeadLetter) _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source), dead: true));
-        else _sender.Run(CommandType.Ack,
-            Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())]));
+        if (type == CommandType.MovedJob)
+            _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);
+        else if (type == CommandType.DeadLetter)
+            _sender.Run(CommandType.Nack, Bodies.Nack(_sender.Lease(Source), dead: true));
+        else
+            _sender.Run(
+                CommandType.Ack,
+                Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())])
+            );
 
         ShardMessage message = Assert.Single(_sender.Store.Messages());
         string first = _receiver.Run(type, message.Body);
@@ -50,7 +57,8 @@ public sealed class ReceiptTests : IDisposable
         _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);
         _sender.FinishOperations();
         List<ShardMessage> messages = [.. _sender.Store.Messages()];
-        foreach (ShardMessage message in messages) _receiver.Run(message.Type, message.Body);
+        foreach (ShardMessage message in messages)
+            _receiver.Run(message.Type, message.Body);
         _receiver.Advance(OutageMs);
         Assert.StartsWith("Ok replayed", _receiver.Run(CommandType.MovedJob, messages[1].Body), StringComparison.Ordinal);
         Assert.StartsWith("Ok at", _receiver.Run(CommandType.MovedJob, messages[0].Body), StringComparison.Ordinal);

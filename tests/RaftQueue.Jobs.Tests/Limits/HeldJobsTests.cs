@@ -44,7 +44,8 @@ public sealed class HeldJobsTests : IDisposable
     public void TheTenLimitsThatHoldTheMostJobsAreNamed()
     {
         _shard.SetLimit("c*", 0);
-        for (int i = 1; i <= 12; i++) _shard.EnqueueLimited("q", i, $"c{i}");
+        for (int i = 1; i <= 12; i++)
+            _shard.EnqueueLimited("q", i, $"c{i}");
         Assert.Equal(string.Join(',', Enumerable.Range(3, 10).Reverse().Select(i => $"c{i}={i}")), HeldBy());
     }
 

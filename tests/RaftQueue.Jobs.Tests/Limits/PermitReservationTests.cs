@@ -26,14 +26,16 @@ public sealed class PermitReservationTests : IDisposable
     {
         var running = new Queue<LeaseToken>(OccupyBoth());
         JobId both = _shard.Enqueue("q", new PlainJob { Limits = ["a", "b"], Priority = priority })[0];
-        for (int i = 0; i < 200; i++) _shard.EnqueueLimited(youngerQueue, 1, i % 2 == 0 ? "a" : "b");
+        for (int i = 0; i < 200; i++)
+            _shard.EnqueueLimited(youngerQueue, 1, i % 2 == 0 ? "a" : "b");
         int overtakers = 0;
         while (true)
         {
             _shard.Advance(runMs);
             _shard.Ack(running.Dequeue());
             List<LeaseToken> tokens = [.. _shard.LeaseAll("q"), .. _shard.LeaseAll(youngerQueue)];
-            if (tokens.Exists(token => token.Job == both)) break;
+            if (tokens.Exists(token => token.Job == both))
+                break;
             overtakers += tokens.Count;
             tokens.ForEach(running.Enqueue);
         }
@@ -74,10 +76,14 @@ public sealed class PermitReservationTests : IDisposable
     public void TheReservationEndsWhenTheJobCannotStart(string change)
     {
         JobId both = ReserveA(["a", "b"]).Both;
-        if (change == "stop limit") _shard.SetLimit("b", 0);
-        else if (change == "pause") _shard.Run(CommandType.Pause, Bodies.Operation("q"));
-        else if (change == "cancel") _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(both));
-        else _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
+        if (change == "stop limit")
+            _shard.SetLimit("b", 0);
+        else if (change == "pause")
+            _shard.Run(CommandType.Pause, Bodies.Operation("q"));
+        else if (change == "cancel")
+            _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(both));
+        else
+            _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
         for (int i = 0; i < 3; i++)
         {
             Assert.Empty(_shard.LeaseAll("q"));
@@ -125,7 +131,8 @@ public sealed class PermitReservationTests : IDisposable
         _shard.SetLimit("daily", null, new RateLimit(1, DayMs, 1));
         List<JobId> both = _shard.EnqueueLimited("q", 2, "a", "daily");
         _shard.EnqueueLimited("q", 10, "a");
-        for (int i = 0; i < 6; i++) _shard.Ack(Assert.Single(_shard.LeaseAll("q")));
+        for (int i = 0; i < 6; i++)
+            _shard.Ack(Assert.Single(_shard.LeaseAll("q")));
         _shard.Advance(DayMs - 1000);
         Assert.Empty(_shard.LeaseAll("q"));
         _shard.Advance(1001);

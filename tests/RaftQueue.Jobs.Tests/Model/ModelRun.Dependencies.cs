@@ -23,20 +23,45 @@ public sealed partial class ModelRun
     /// </param>
     private PlainJob WithDependencies(PlainJob job, Choices choices, int? earlierJobs)
     {
-        if (!choices.OneIn(3)) return job;
+        if (!choices.OneIn(3))
+            return job;
         var dependsOn = new List<Dependency>();
-        for (int i = 1 + choices.Below(3); i > 0; i--) dependsOn.Add(AnyDependency(choices, earlierJobs));
+        for (int i = 1 + choices.Below(3); i > 0; i--)
+            dependsOn.Add(AnyDependency(choices, earlierJobs));
         return job with { DependsOn = dependsOn, RunsAfterFailure = choices.OneIn(3) };
     }
 
     private Dependency AnyDependency(Choices choices, int? earlierJobs)
     {
-        if (earlierJobs is { } earlier && choices.OneIn(earlier > 0 ? 2 : 50)) return new Dependency { EarlierJob = choices.Below(earlier + (choices.OneIn(20) ? 2 : earlier > 0 ? 0 : 1)) };
-        if (choices.OneIn(6)) return new Dependency { Sequence = 1 + (ulong)choices.Below(5), Slot = 1 + choices.Below(5), Shard = OtherShard.Value };
+        if (earlierJobs is { } earlier && choices.OneIn(earlier > 0 ? 2 : 50))
+            return new Dependency
+            {
+                EarlierJob = choices.Below(
+                    earlier
+                        + (
+                            choices.OneIn(20) ? 2
+                            : earlier > 0 ? 0
+                            : 1
+                        )
+                ),
+            };
+        if (choices.OneIn(6))
+            return new Dependency
+            {
+                Sequence = 1 + (ulong)choices.Below(5),
+                Slot = 1 + choices.Below(5),
+                Shard = OtherShard.Value,
+            };
         JobId id = AnyJob(choices);
         // Usually pick an existing job, because an unknown dependency rejects the whole enqueue.
-        for (int i = choices.OneIn(12) ? 0 : 20; i > 0 && _model.Find(id.Sequence) is null; i--) id = AnyJob(choices);
-        return new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
+        for (int i = choices.OneIn(12) ? 0 : 20; i > 0 && _model.Find(id.Sequence) is null; i--)
+            id = AnyJob(choices);
+        return new Dependency
+        {
+            Sequence = id.Sequence,
+            Slot = id.Slot,
+            Shard = id.Shard.Value,
+        };
     }
 
     /// <summary>
@@ -49,7 +74,9 @@ public sealed partial class ModelRun
         if (choices.OneIn(6))
         {
             JobId[] held = [AnyJob(choices), AnyJob(choices)];
-            Add(CommandType.HoldDependencies, Bodies.HoldDependencies(held), () => _model.HoldDependencies([.. held.Select(id => id.Sequence)]));
+            Add(CommandType.HoldDependencies, Bodies.HoldDependencies(held), () =>
+                _model.HoldDependencies([.. held.Select(id => id.Sequence)])
+            );
             return;
         }
 
@@ -59,29 +86,51 @@ public sealed partial class ModelRun
             for (int i = 1 + choices.Below(3); i > 0; i--)
             {
                 JobId id = AnyJob(choices);
-                jobs.Add(new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = 0, Number = 1 + (ulong)choices.Below(200) });
+                jobs.Add(
+                    new Dependency
+                    {
+                        Sequence = id.Sequence,
+                        Slot = id.Slot,
+                        Shard = 0,
+                        Number = 1 + (ulong)choices.Below(200),
+                    }
+                );
             }
 
-            Add(CommandType.Await, Bodies.Await(OtherShard, [.. jobs], key), () => _model.Await(OtherShard, jobs.ConvertAll(one => (one.Sequence, one.Number)), key));
+            Add(CommandType.Await, Bodies.Await(OtherShard, [.. jobs], key), () =>
+                _model.Await(OtherShard, jobs.ConvertAll(one => (one.Sequence, one.Number)), key)
+            );
             return;
         }
 
-        ulong number = _remoteWaits.Count == 0 || choices.OneIn(20) ? 1 + (ulong)choices.Below(50) : _remoteWaits[choices.Below(_remoteWaits.Count)];
+        ulong number =
+            _remoteWaits.Count == 0 || choices.OneIn(20)
+                ? 1 + (ulong)choices.Below(50)
+                : _remoteWaits[choices.Below(_remoteWaits.Count)];
         DependencyStatus status = choices.OneIn(2) ? DependencyStatus.Failed : choices.Of(Enum.GetValues<DependencyStatus>());
         Report(number, (ulong)(_index + choices.Below(4)), status, choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
     }
 
-    private void Report(ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (int, int)? key = null) => Add(
-        CommandType.DependencyChanged,
-        Bodies.DependencyChanged(number, version, status, wasCancelled, result, key),
-        () => _model.DependencyChanged(number, version, status, wasCancelled, result, key));
+    private void Report(
+        ulong number,
+        ulong version,
+        DependencyStatus status,
+        bool wasCancelled,
+        string? result,
+        (int, int)? key = null
+    ) =>
+        Add(CommandType.DependencyChanged, Bodies.DependencyChanged(number, version, status, wasCancelled, result, key), () =>
+            _model.DependencyChanged(number, version, status, wasCancelled, result, key)
+        );
 
     /// <summary>Simulates the other shard receiving a message.</summary>
     private void DeliverToOtherShard(ShardMessage message)
     {
-        if (message.Type != CommandType.Await) return;
+        if (message.Type != CommandType.Await)
+            return;
         Assert.True(AwaitCommand.TryRead(message.Body, out AwaitCommand command));
-        while (command.TryNext(out Dependency one)) _remoteWaits.Add(one.Number);
+        while (command.TryNext(out Dependency one))
+            _remoteWaits.Add(one.Number);
     }
 
     /// <summary>
@@ -97,11 +146,12 @@ public sealed partial class ModelRun
                 Add(CommandType.Delivered, Bodies.Delivered(message.From, null), () => _model.Moved(message.From.Sequence, null));
             }
 
-            foreach (ulong number in _remoteWaits) Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
+            foreach (ulong number in _remoteWaits)
+                Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
             _remoteWaits.Clear();
             Tick();
-            while (_local.Store.HasDueWork) Tick();
-        }
-        while (_local.Store.HasMessages);
+            while (_local.Store.HasDueWork)
+                Tick();
+        } while (_local.Store.HasMessages);
     }
 }

@@ -21,15 +21,22 @@ public sealed partial class ModelRun
     }
 
     /// <summary>Occasionally returns one of this command's two idempotency keys, sometimes with a different body hash.</summary>
-    private static (int, int)? Key(Choices choices, int first) => choices.OneIn(6) ? (first + choices.Below(2), choices.Below(5) / 4) : null;
+    private static (int, int)? Key(Choices choices, int first) =>
+        choices.OneIn(6) ? (first + choices.Below(2), choices.Below(5) / 4) : null;
 
-    private static List<ModelItem> Items(List<LeaseToken> tokens, Func<LeaseToken, ModelItem> make) => tokens.ConvertAll(token => make(token));
+    private static List<ModelItem> Items(List<LeaseToken> tokens, Func<LeaseToken, ModelItem> make) =>
+        tokens.ConvertAll(token => make(token));
 
     private List<ModelFollowUp> FollowUps(Choices choices)
     {
         var followUps = new List<ModelFollowUp>();
         for (int i = choices.OneIn(3) ? 1 + choices.Below(2) : 0; i > 0; i--)
-            followUps.Add(new ModelFollowUp(choices.OneIn(6) ? choices.Of(QueueNames) : choices.Of("a", "b"), WithDependencies(Job(choices), choices, earlierJobs: null)));
+            followUps.Add(
+                new ModelFollowUp(
+                    choices.OneIn(6) ? choices.Of(QueueNames) : choices.Of("a", "b"),
+                    WithDependencies(Job(choices), choices, earlierJobs: null)
+                )
+            );
         return followUps;
     }
 
@@ -39,10 +46,9 @@ public sealed partial class ModelRun
         string? result = choices.OneIn(2) ? "{\"ok\":true}" : null;
         (int, int)? key = Key(choices, 5);
         List<ModelFollowUp> followUps = FollowUps(choices);
-        Add(
-            CommandType.Ack,
-            Bodies.Ack(tokens, result, key, followUps),
-            () => _model.Ack(Items(tokens, token => new(token) { Text = result, FollowUps = followUps }), key));
+        Add(CommandType.Ack, Bodies.Ack(tokens, result, key, followUps), () =>
+            _model.Ack(Items(tokens, token => new(token) { Text = result, FollowUps = followUps }), key)
+        );
     }
 
     private void Nack(Choices choices)
@@ -53,10 +59,15 @@ public sealed partial class ModelRun
         bool dead = choices.OneIn(6);
         (int, int)? key = Key(choices, 7);
         List<ModelFollowUp> followUps = FollowUps(choices);
-        Add(
-            CommandType.Nack,
-            Bodies.Nack(tokens, error, delay, dead, key, followUps),
-            () => _model.Nack(Items(tokens, token => new(token) { Text = error, DelayMs = delay, Dead = dead, FollowUps = followUps }), key));
+        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps), () =>
+            _model.Nack(Items(tokens, token => new(token)
+                    {
+                        Text = error,
+                        DelayMs = delay,
+                        Dead = dead,
+                        FollowUps = followUps,
+                    }), key)
+        );
     }
 
     private void Extend(Choices choices)
@@ -65,10 +76,9 @@ public sealed partial class ModelRun
         long leaseMs = choices.Of(1, 100, 3000);
         string? progress = choices.OneIn(2) ? "50" : null;
         (int, int)? key = Key(choices, 9);
-        Add(
-            CommandType.Extend,
-            Bodies.Extend(tokens, leaseMs, progress, key),
-            () => _model.Extend(Items(tokens, token => new(token) { LeaseMs = leaseMs, Text = progress }), key));
+        Add(CommandType.Extend, Bodies.Extend(tokens, leaseMs, progress, key), () =>
+            _model.Extend(Items(tokens, token => new(token) { LeaseMs = leaseMs, Text = progress }), key)
+        );
     }
 
     private void Release(Choices choices)
@@ -76,7 +86,9 @@ public sealed partial class ModelRun
         List<LeaseToken> tokens = Pick(choices);
         long? delay = choices.OneIn(3) ? choices.Of(0, 400) : null;
         (int, int)? key = Key(choices, 11);
-        Add(CommandType.Release, Bodies.Release(tokens, delay, key), () => _model.Release(Items(tokens, token => new(token) { DelayMs = delay }), key));
+        Add(CommandType.Release, Bodies.Release(tokens, delay, key), () =>
+            _model.Release(Items(tokens, token => new(token) { DelayMs = delay }), key)
+        );
     }
 
     private void Reschedule(Choices choices)
@@ -89,15 +101,16 @@ public sealed partial class ModelRun
         int? priority = choices.OneIn(3) ? choices.Below(3) : null;
         (int, int)? key = Key(choices, 13);
         List<ModelFollowUp> followUps = FollowUps(choices);
-        ModelItem Item(LeaseToken token) => new(token)
-        {
-            DelayMs = delay,
-            RunAtMs = runAt,
-            PayloadKind = payload is null ? null : PayloadKind.Json,
-            Payload = payload,
-            Priority = priority,
-            FollowUps = followUps,
-        };
+        ModelItem Item(LeaseToken token) =>
+            new(token)
+            {
+                DelayMs = delay,
+                RunAtMs = runAt,
+                PayloadKind = payload is null ? null : PayloadKind.Json,
+                Payload = payload,
+                Priority = priority,
+                FollowUps = followUps,
+            };
         byte[] body = Bodies.Reschedule(tokens, delay, runAt, payload, priority, key, followUps);
         Add(CommandType.Reschedule, body, () => _model.Reschedule(Items(tokens, Item), key));
     }

@@ -22,7 +22,8 @@ public sealed partial class ModelRun
     {
         string name = choices.Of("x", RatedLimit, "y:*", "y:2", "*");
         Limit? limit = new(choices.OneIn(4) ? null : choices.Below(3), name == RatedLimit ? Rate(choices) : null);
-        if (name != RatedLimit && choices.OneIn(4)) limit = null;
+        if (name != RatedLimit && choices.OneIn(4))
+            limit = null;
         (int, int)? key = Key(choices, 41);
         Add(CommandType.PutLimit, Bodies.PutLimit(name, limit, key), () => _model.PutLimit(name, limit, key));
     }
@@ -35,7 +36,8 @@ public sealed partial class ModelRun
 
     private void DeleteLimits()
     {
-        foreach (string name in new[] { "x", RatedLimit, "y:*", "y:2", "*" }) Add(CommandType.PutLimit, Bodies.PutLimit(name, null), () => _model.PutLimit(name, null));
+        foreach (string name in new[] { "x", RatedLimit, "y:*", "y:2", "*" })
+            Add(CommandType.PutLimit, Bodies.PutLimit(name, null), () => _model.PutLimit(name, null));
     }
 
     /// <summary>

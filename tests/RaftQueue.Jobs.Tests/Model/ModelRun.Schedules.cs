@@ -25,7 +25,9 @@ public sealed partial class ModelRun
             case 3:
                 bool pauses = choices.OneIn(2);
                 (int, int)? pauseKey = Key(choices, pauses ? 23 : 25);
-                Add(pauses ? CommandType.PauseSchedule : CommandType.ResumeSchedule, Bodies.Schedule(name, pauseKey), () => _model.Pause(name, pauses, pauseKey));
+                Add(pauses ? CommandType.PauseSchedule : CommandType.ResumeSchedule, Bodies.Schedule(name, pauseKey), () =>
+                    _model.Pause(name, pauses, pauseKey)
+                );
                 break;
             case 4:
                 (int, int)? key = Key(choices, 27);
@@ -42,26 +44,30 @@ public sealed partial class ModelRun
 
     private static PlainSchedule ScheduleOf(Choices choices) => ScheduleOf(choices, choices.OneIn(3) ? "0 5 * * *" : null);
 
-    private static PlainSchedule ScheduleOf(Choices choices, string? cron) => new()
-    {
-        Cron = cron,
-        EveryMs = cron is null ? 1000 + choices.Below(2) : null,
-        TimeZone = choices.OneIn(3) ? "Europe/Berlin" : null,
-        Missed = choices.Of(MissedChoice.One, MissedChoice.Skip, MissedChoice.All),
-        SkipsOverlap = choices.OneIn(2),
-        Queue = choices.Of("a", "b", "d"),
-        Job = NormalizeUniqueOptions(new PlainJob
+    private static PlainSchedule ScheduleOf(Choices choices, string? cron) =>
+        new()
         {
-            Payload = choices.Of("1", null),
-            DelayMs = choices.OneIn(3) ? 200 : null,
-            Key = choices.OneIn(3) ? "x" : null,
-            OnConflict = choices.Of(ConflictChoice.Return, ConflictChoice.Reject, ConflictChoice.Replace),
-        }),
-    };
+            Cron = cron,
+            EveryMs = cron is null ? 1000 + choices.Below(2) : null,
+            TimeZone = choices.OneIn(3) ? "Europe/Berlin" : null,
+            Missed = choices.Of(MissedChoice.One, MissedChoice.Skip, MissedChoice.All),
+            SkipsOverlap = choices.OneIn(2),
+            Queue = choices.Of("a", "b", "d"),
+            Job = NormalizeUniqueOptions(
+                new PlainJob
+                {
+                    Payload = choices.Of("1", null),
+                    DelayMs = choices.OneIn(3) ? 200 : null,
+                    Key = choices.OneIn(3) ? "x" : null,
+                    OnConflict = choices.Of(ConflictChoice.Return, ConflictChoice.Reject, ConflictChoice.Replace),
+                }
+            ),
+        };
 
     private void ProposeTimes(string name, Choices choices)
     {
-        if (_model.Schedules.FirstOrDefault(schedule => schedule.Name == name) is not { } known) return;
+        if (_model.Schedules.FirstOrDefault(schedule => schedule.Name == name) is not { } known)
+            return;
         ulong number = known.Number - (choices.OneIn(8) ? 1u : 0u);
         long after = known.KnownThrough - (choices.OneIn(8) ? 1 : 0);
         long step = choices.Of(1, 300, 2000, 15_000);
@@ -71,14 +77,16 @@ public sealed partial class ModelRun
             _model.AddOccurrences(name, number, after, times);
             return ResultText.Head(ResultCode.Ok, false, _index);
         });
-        if (!choices.OneIn(6)) return;
+        if (!choices.OneIn(6))
+            return;
         Flush();
         _now += LongOutageMs;
     }
 
     private void DeleteSchedules()
     {
-        foreach (string name in ScheduleNames) Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
+        foreach (string name in ScheduleNames)
+            Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
         Flush();
     }
 }

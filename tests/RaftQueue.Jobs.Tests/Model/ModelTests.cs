@@ -40,7 +40,8 @@ public sealed class ModelTests
 
         for (int i = 0; i < steps.Length; i++)
         {
-            if (steps[i].LaterMs == 0) continue;
+            if (steps[i].LaterMs == 0)
+                continue;
             RawStep[] copy = [.. steps];
             copy[i] = steps[i] with { LaterMs = steps[i].LaterMs / 2 };
             yield return copy;

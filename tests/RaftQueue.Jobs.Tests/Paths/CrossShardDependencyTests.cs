@@ -5,7 +5,9 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>A shipment depends on a payment in another shard, and the messages between the two are late or out of order.</summary>
+/// <summary>
+/// A shipment depends on a payment in another shard, and the messages between the two are late or out of order.
+/// </summary>
 public sealed class CrossShardDependencyTests : IDisposable
 {
     private readonly Shard _payments = new(new Replica(shard: 0));
@@ -90,12 +92,24 @@ public sealed class CrossShardDependencyTests : IDisposable
 
     private JobId EnqueueShipment(JobId payment)
     {
-        var job = new PlainJob { DependsOn = [new Dependency { Sequence = payment.Sequence, Slot = payment.Slot, Shard = 0 }] };
+        var job = new PlainJob
+        {
+            DependsOn =
+            [
+                new Dependency
+                {
+                    Sequence = payment.Sequence,
+                    Slot = payment.Slot,
+                    Shard = 0,
+                },
+            ],
+        };
         return _shipments.Enqueue("shipments", job)[0] with { Shard = _shipments.Store.Shard };
     }
 
     private static void Deliver(IEnumerable<ShardMessage> messages, Shard target)
     {
-        foreach (ShardMessage message in messages.ToList()) target.Run(message.Type, message.Body);
+        foreach (ShardMessage message in messages.ToList())
+            target.Run(message.Type, message.Body);
     }
 }

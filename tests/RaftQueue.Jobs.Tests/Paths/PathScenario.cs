@@ -24,50 +24,63 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     /// <summary>Runs the scenario and returns the word that the table cell should begin with.</summary>
     public string Observe(string path)
     {
-        if (FollowPath(path, JobWithProperty()) is not { } job) return "rejected";
+        if (FollowPath(path, JobWithProperty()) is not { } job)
+            return "rejected";
         string queue = _cluster.Read(job).Queue;
-        return !IsInForce(job, queue) ? "no" : queue == _queue ? "yes" : "stays";
+        return !IsInForce(job, queue) ? "no"
+            : queue == _queue ? "yes"
+            : "stays";
     }
 
     public void Dispose() => _cluster.Dispose();
 
-    private PlainJob JobWithProperty() => property switch
-    {
-        "dependency" => new PlainJob { DependsOn = [NewDependency()] },
-        "group" => new PlainJob { Group = "g" },
-        "unique key" => new PlainJob { Key = "k" },
-        "limit" => new PlainJob { Limits = ["stripe"] },
-        "expiry" => new PlainJob { ExpireAfterMs = HourMs },
-        "due time" => new PlainJob { DelayMs = HourMs },
-        "timeout" => new PlainJob { TimeoutMs = TimeoutMs },
-        _ => throw new ArgumentException($"The table has an unknown column: {property}"),
-    };
+    private PlainJob JobWithProperty() =>
+        property switch
+        {
+            "dependency" => new PlainJob { DependsOn = [NewDependency()] },
+            "group" => new PlainJob { Group = "g" },
+            "unique key" => new PlainJob { Key = "k" },
+            "limit" => new PlainJob { Limits = ["stripe"] },
+            "expiry" => new PlainJob { ExpireAfterMs = HourMs },
+            "due time" => new PlainJob { DelayMs = HourMs },
+            "timeout" => new PlainJob { TimeoutMs = TimeoutMs },
+            _ => throw new ArgumentException($"The table has an unknown column: {property}"),
+        };
 
     private Dependency NewDependency()
     {
         _dependency = _cluster.Enqueue(_dependencies, new PlainJob { MaxAttempts = 1 });
-        return new Dependency { Sequence = _dependency.Sequence, Slot = _dependency.Slot, Shard = _dependency.Shard.Value };
+        return new Dependency
+        {
+            Sequence = _dependency.Sequence,
+            Slot = _dependency.Slot,
+            Shard = _dependency.Shard.Value,
+        };
     }
 
     /// <summary>Returns the job that is left to run at the end of the path; null if the path rejects the job.</summary>
-    private JobId? FollowPath(string path, PlainJob job) => path switch
-    {
-        "enqueue, outbox, import" => _cluster.Enqueue(_queue, job),
-        "`then`" => FollowUp(job),
-        "schedule fire" => Fire(job),
-        "`replace`: the holder's" => Replace(job, new PlainJob()),
-        "`replace`: the newcomer's" => Replace(new PlainJob(), job),
-        "PATCH of payload or priority" => Then(_cluster.Enqueue(_queue, job), CommandType.Change, id =>
-            Bodies.Change(id, ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 5 })),
-        "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
-        "bulk retry" => Then(Dead(_queue, job), CommandType.Bulk, _ => Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = _queue })),
-        "redrive" => Then(Dead(_queue, job), CommandType.Redrive, _ => Bodies.Operation(_queue)),
-        "move" => Move(job),
-        "dead-lettering" => DeadLetter(job),
-        "late token" => LateToken(job),
-        "restore" => Restore(job),
-        _ => throw new ArgumentException($"The table has an unknown row: {path}"),
-    };
+    private JobId? FollowPath(string path, PlainJob job) =>
+        path switch
+        {
+            "enqueue, outbox, import" => _cluster.Enqueue(_queue, job),
+            "`then`" => FollowUp(job),
+            "schedule fire" => Fire(job),
+            "`replace`: the holder's" => Replace(job, new PlainJob()),
+            "`replace`: the newcomer's" => Replace(new PlainJob(), job),
+            "PATCH of payload or priority" => Then(_cluster.Enqueue(_queue, job), CommandType.Change, id =>
+                Bodies.Change(id, ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 5 })
+            ),
+            "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
+            "bulk retry" => Then(Dead(_queue, job), CommandType.Bulk, _ =>
+                Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = _queue })
+            ),
+            "redrive" => Then(Dead(_queue, job), CommandType.Redrive, _ => Bodies.Operation(_queue)),
+            "move" => Move(job),
+            "dead-lettering" => DeadLetter(job),
+            "late token" => LateToken(job),
+            "restore" => Restore(job),
+            _ => throw new ArgumentException($"The table has an unknown row: {path}"),
+        };
 
     private JobId Then(JobId job, CommandType type, Func<JobId, byte[]> body)
     {
@@ -85,8 +98,18 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
 
     private JobId? Fire(PlainJob job)
     {
-        var schedule = new PlainSchedule { EveryMs = 100 * HourMs, Queue = _queue, Job = job };
-        if (!_cluster.Run(_queue, CommandType.PutSchedule, Bodies.PutSchedule("s", schedule)).StartsWith("Ok", StringComparison.Ordinal)) return null;
+        var schedule = new PlainSchedule
+        {
+            EveryMs = 100 * HourMs,
+            Queue = _queue,
+            Job = job,
+        };
+        if (
+            !_cluster
+                .Run(_queue, CommandType.PutSchedule, Bodies.PutSchedule("s", schedule))
+                .StartsWith("Ok", StringComparison.Ordinal)
+        )
+            return null;
         _cluster.Run(_queue, CommandType.RunSchedule, Bodies.Schedule("s"));
         return _cluster.LastCreated;
     }
@@ -99,7 +122,9 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         return id;
     }
 
-    /// <summary>A job with a dependency dies with it. Any other job is leased, ahead of its time if necessary, and nacked.</summary>
+    /// <summary>
+    /// A job with a dependency dies with it. Any other job is leased, ahead of its time if necessary, and nacked.
+    /// </summary>
     private JobId Dead(string queue, PlainJob job)
     {
         JobId id = _cluster.Enqueue(queue, job);
@@ -133,9 +158,10 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         string queue = job.DependsOn.Count > 0 ? _dependencies : _queue;
         List<LeaseToken> tokens = _cluster.Lease(queue, leaseMs: 100, pullAheadMs: HourMs);
         _cluster.Advance(100);
-        string result = job.DependsOn.Count > 0
-            ? _cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens))
-            : _cluster.Run(queue, CommandType.Release, Bodies.Release(tokens));
+        string result =
+            job.DependsOn.Count > 0
+                ? _cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens))
+                : _cluster.Run(queue, CommandType.Release, Bodies.Release(tokens));
         Assert.EndsWith("\n  Ok", result, StringComparison.Ordinal);
         return id;
     }
@@ -155,7 +181,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
                 return RunsOnlyAfter(job, queue, () =>
                 {
                     _cluster.Run(queue, CommandType.Retry, Bodies.CancelOrRetry(job));
-                    if (_cluster.Read(_dependency).State == JobState.Succeeded) return;
+                    if (_cluster.Read(_dependency).State == JobState.Succeeded)
+                        return;
                     Assert.Empty(_cluster.Lease(queue));
                     _cluster.Run(_dependencies, CommandType.Retry, Bodies.CancelOrRetry(_dependency));
                     _cluster.Run(_dependencies, CommandType.Ack, Bodies.Ack(_cluster.Lease(_dependencies)));
@@ -167,7 +194,9 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
                 return _cluster.Enqueue(queue, new PlainJob { Key = "k" }) == job;
             case "limit":
                 _cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("stripe", new Limit(Concurrency: 0, Rate: null)));
-                return RunsOnlyAfter(job, queue, () => _cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("stripe", null)));
+                return RunsOnlyAfter(job, queue, () =>
+                    _cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("stripe", null))
+                );
             case "expiry":
                 _cluster.Advance(HourMs);
                 return _cluster.Read(job).Reason == JobReason.Expired;
@@ -186,7 +215,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     private bool RunsOnlyAfter(JobId job, string queue, Action release)
     {
         List<LeaseToken> early = _cluster.Lease(queue);
-        if (early.Count == 0) release();
+        if (early.Count == 0)
+            release();
         Assert.Equal(job.Sequence, Assert.Single(early.Concat(_cluster.Lease(queue))).Job.Sequence);
         return early.Count == 0;
     }

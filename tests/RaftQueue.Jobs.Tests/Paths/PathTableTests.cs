@@ -1,6 +1,8 @@
 namespace RaftQueue.Jobs.Tests.Paths;
 
-/// <summary>Checks every cell of the table "Job properties on each path" in docs/consistency.md, which is read from that file.</summary>
+/// <summary>
+/// Checks every cell of the table "Job properties on each path" in docs/consistency.md, which is read from that file.
+/// </summary>
 public sealed class PathTableTests
 {
     /// <summary>Returns the path, the property and the first word of each cell.</summary>
@@ -16,7 +18,8 @@ public sealed class PathTableTests
         var cells = new TheoryData<string, string, string>();
         foreach (string[] row in rows[2..])
         {
-            for (int column = 1; column < rows[0].Length; column++) cells.Add(row[0], rows[0][column], row[column].Split(':')[0]);
+            for (int column = 1; column < rows[0].Length; column++)
+                cells.Add(row[0], rows[0][column], row[column].Split(':')[0]);
         }
 
         return cells;

@@ -12,7 +12,8 @@ internal sealed class TwoShards : IDisposable
 
     public TwoShards()
     {
-        foreach (Shard shard in _shards) shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
+        foreach (Shard shard in _shards)
+            shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
     }
 
     public long Now => _shards[0].Now;
@@ -45,8 +46,10 @@ internal sealed class TwoShards : IDisposable
 
     public void Advance(long milliseconds)
     {
-        foreach (Shard shard in _shards) shard.Now += milliseconds;
-        foreach (Shard shard in _shards) Apply(shard, CommandType.Tick, Bodies.Empty());
+        foreach (Shard shard in _shards)
+            shard.Now += milliseconds;
+        foreach (Shard shard in _shards)
+            Apply(shard, CommandType.Tick, Bodies.Empty());
         Settle();
     }
 
@@ -67,7 +70,8 @@ internal sealed class TwoShards : IDisposable
     private string Apply(Shard shard, CommandType type, byte[] body)
     {
         string result = shard.Run(type, body);
-        if (shard.Replica.Output.Created is [.., var created]) LastCreated = created;
+        if (shard.Replica.Output.Created is [.., var created])
+            LastCreated = created;
         return result;
     }
 
@@ -75,7 +79,8 @@ internal sealed class TwoShards : IDisposable
     {
         while (Array.Find(_shards, shard => shard.Store.HasDueWork || shard.Store.HasMessages) is { } busy)
         {
-            if (busy.Store.HasDueWork) Apply(busy, CommandType.Tick, Bodies.Empty());
+            if (busy.Store.HasDueWork)
+                Apply(busy, CommandType.Tick, Bodies.Empty());
             foreach (ShardMessage message in busy.Store.Messages().ToList())
             {
                 Shard target = _shards[message.To.Value];

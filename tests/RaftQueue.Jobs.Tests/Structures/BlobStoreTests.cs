@@ -19,27 +19,55 @@ public sealed class BlobStoreTests
     }
 
     public static TheoryData<int> Lengths() =>
-        [0, 1, 15, 16, 17, 24, 25, 100, 255, 256, 257, 288, 289, 1016, 1017, 1352, 1353, 2031, 2032, 2033, 4091, 4092, 4093,
-            8184, 8185, 100_000, BlobStore.MaxLength - 1, BlobStore.MaxLength];
+        [
+            0,
+            1,
+            15,
+            16,
+            17,
+            24,
+            25,
+            100,
+            255,
+            256,
+            257,
+            288,
+            289,
+            1016,
+            1017,
+            1352,
+            1353,
+            2031,
+            2032,
+            2033,
+            4091,
+            4092,
+            4093,
+            8184,
+            8185,
+            100_000,
+            BlobStore.MaxLength - 1,
+            BlobStore.MaxLength,
+        ];
 
     [Theory]
     [MemberData(nameof(Lengths))]
     public void HoldsAnyLength(int length) => Replay.Run((ulong)length, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        BlobStore store = Open(pages);
-        byte[] data = random.Bytes(length);
-        BlobRef blob = store.Write(data);
-        BlobRef second = store.Write(data);
-        Assert.False(blob.IsNone);
-        Assert.NotEqual(blob, second);
-        Check(store, blob, data);
-        store.Free(blob);
-        Check(Open(pages), second, data);
-        Assert.Equal(1, store.Count);
-        store.Free(second);
-        TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
-    });
+        {
+            using PageStore pages = TestPages.Create();
+            BlobStore store = Open(pages);
+            byte[] data = random.Bytes(length);
+            BlobRef blob = store.Write(data);
+            BlobRef second = store.Write(data);
+            Assert.False(blob.IsNone);
+            Assert.NotEqual(blob, second);
+            Check(store, blob, data);
+            store.Free(blob);
+            Check(Open(pages), second, data);
+            Assert.Equal(1, store.Count);
+            store.Free(second);
+            TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
+        });
 
     [Fact]
     public void AnOversizedBlobThrowsAndAllocatesNothing()
@@ -55,40 +83,45 @@ public sealed class BlobStoreTests
     [InlineData(2)]
     [InlineData(3)]
     public void BehavesLikeADictionary(ulong seed) => Replay.Run(seed, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        BlobStore store = Open(pages);
-        var model = new List<(BlobRef Blob, byte[] Data)>();
-        for (int step = 0; step < 30_000; step++)
         {
-            bool growing = step / 6_000 % 2 == 0;
-            if (model.Count == 0 || random.Below(10) < (growing ? 7 : 3))
+            using PageStore pages = TestPages.Create();
+            BlobStore store = Open(pages);
+            var model = new List<(BlobRef Blob, byte[] Data)>();
+            for (int step = 0; step < 30_000; step++)
             {
-                byte[] data = random.Bytes(Length(random));
-                model.Add((store.Write(data, RandomCluster(random)), data));
+                bool growing = step / 6_000 % 2 == 0;
+                if (model.Count == 0 || random.Below(10) < (growing ? 7 : 3))
+                {
+                    byte[] data = random.Bytes(Length(random));
+                    model.Add((store.Write(data, RandomCluster(random)), data));
+                }
+                else if (random.Below(3) == 0)
+                {
+                    int at = random.Below(model.Count);
+                    model[at] = (store.Move(model[at].Blob, RandomCluster(random)), model[at].Data);
+                }
+                else
+                {
+                    int at = random.Below(model.Count);
+                    Check(store, model[at].Blob, model[at].Data);
+                    store.Free(model[at].Blob);
+                    model[at] = model[^1];
+                    model.RemoveAt(model.Count - 1);
+                }
             }
-            else if (random.Below(3) == 0)
-            {
-                int at = random.Below(model.Count);
-                model[at] = (store.Move(model[at].Blob, RandomCluster(random)), model[at].Data);
-            }
-            else
-            {
-                int at = random.Below(model.Count);
-                Check(store, model[at].Blob, model[at].Data);
-                store.Free(model[at].Blob);
-                model[at] = model[^1];
-                model.RemoveAt(model.Count - 1);
-            }
-        }
 
-        Assert.Equal(model.Count, store.Count);
-        foreach ((BlobRef blob, byte[] data) in model) Check(store, blob, data);
-        foreach ((BlobRef blob, byte[] _) in model) store.Free(blob);
-        TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
-    });
+            Assert.Equal(model.Count, store.Count);
+            foreach ((BlobRef blob, byte[] data) in model)
+                Check(store, blob, data);
+            foreach ((BlobRef blob, byte[] _) in model)
+                store.Free(blob);
+            TestPages.AssertOnlyHeaderLeft(pages, BlobStore.HeaderSize);
+        });
 
-    private static int RandomCluster(SplitMix64 random) => random.Below(2) == 0 ? 0 : random.Below(2) == 0 ? 1 + random.Below(4) : 1 + random.Below(BlobStore.MaxDistrict);
+    private static int RandomCluster(SplitMix64 random) =>
+        random.Below(2) == 0 ? 0
+        : random.Below(2) == 0 ? 1 + random.Below(4)
+        : 1 + random.Below(BlobStore.MaxDistrict);
 
     [Fact]
     public void BlobsOfDifferentClustersShareNoPage()
@@ -127,12 +160,15 @@ public sealed class BlobStoreTests
         int left = 0;
         for (int cluster = 1; cluster <= 1_000; cluster++)
         {
-            for (int i = 0; i < 200; i++) waiting.Enqueue(store.Write(new byte[96], cluster));
+            for (int i = 0; i < 200; i++)
+                waiting.Enqueue(store.Write(new byte[96], cluster));
             for (int i = 0; waiting.Count > 2_000; i++)
             {
                 BlobRef blob = waiting.Dequeue();
-                if (i % 20 == 0) left++;
-                else store.Free(blob);
+                if (i % 20 == 0)
+                    left++;
+                else
+                    store.Free(blob);
             }
         }
 
@@ -162,7 +198,8 @@ public sealed class BlobStoreTests
         using PageStore pages = TestPages.Create();
         BlobStore store = Open(pages);
         var data = new byte[100];
-        for (int i = 0; i < 39_000; i++) store.Write(data);
+        for (int i = 0; i < 39_000; i++)
+            store.Write(data);
         Assert.Equal(1_000 + 2, pages.AllocatedPages); // A page holds 39 cells of 104 bytes.
     }
 
@@ -181,25 +218,27 @@ public sealed class BlobStoreTests
 
     [Fact]
     public void TheSameHistoryGivesTheSamePages() => Replay.Run(8, random =>
-    {
-        ulong seed = random.NextUInt64();
-        using PageStore one = TestPages.Create(checkReads: true);
-        using PageStore other = TestPages.Create();
-        RunRandomOperations(Open(one), seed, betweenSteps: null);
-        int step = 0;
-        RunRandomOperations(Open(other), seed, betweenSteps: () =>
         {
-            if (step++ == 1_000) other.Freeze(TestPages.Checkpoint(1));
+            ulong seed = random.NextUInt64();
+            using PageStore one = TestPages.Create(checkReads: true);
+            using PageStore other = TestPages.Create();
+            RunRandomOperations(Open(one), seed, betweenSteps: null);
+            int step = 0;
+            RunRandomOperations(Open(other), seed, betweenSteps: () =>
+            {
+                if (step++ == 1_000)
+                    other.Freeze(TestPages.Checkpoint(1));
+            });
+            TestPages.AssertSame(one, other);
         });
-        TestPages.AssertSame(one, other);
-    });
 
-    private static int Length(SplitMix64 random) => random.Below(20) switch
-    {
-        0 => 2_000 + random.Below(9_000),
-        < 5 => random.Below(2_100),
-        _ => random.Below(260),
-    };
+    private static int Length(SplitMix64 random) =>
+        random.Below(20) switch
+        {
+            0 => 2_000 + random.Below(9_000),
+            < 5 => random.Below(2_100),
+            _ => random.Below(260),
+        };
 
     private static void RunRandomOperations(BlobStore store, ulong seed, Action? betweenSteps)
     {

@@ -51,8 +51,13 @@ internal static class IndexValidator
             uint hash = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(8 + i * 4));
             ReadOnlySpan<byte> value = bytes.AsSpan(8 + Capacity * 4 + i * 6, 6);
             Assert.Equal(ExpectedBucket(hash, buckets), bucket);
-            entries.Add((hash, BinaryPrimitives.ReadUInt32LittleEndian(value)
-                | ((long)BinaryPrimitives.ReadUInt16LittleEndian(value[4..]) << 32)));
+            entries.Add(
+                (
+                    hash,
+                    BinaryPrimitives.ReadUInt32LittleEndian(value)
+                        | ((long)BinaryPrimitives.ReadUInt16LittleEndian(value[4..]) << 32)
+                )
+            );
         }
 
         return BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(4));
@@ -61,15 +66,19 @@ internal static class IndexValidator
     private static int ExpectedBucket(uint hash, int buckets)
     {
         int groups = 1;
-        while (groups * 4 <= buckets) groups *= 2;
+        while (groups * 4 <= buckets)
+            groups *= 2;
         int group = (int)(hash % (uint)groups);
         int members = 0;
-        for (int bucket = group; bucket < buckets; bucket += groups) members++;
+        for (int bucket = group; bucket < buckets; bucket += groups)
+            members++;
         double fraction = 0;
         double weight = 0.5;
-        for (uint rest = hash / (uint)groups; rest > 0; rest /= 2, weight /= 2) fraction += rest % 2 * weight;
+        for (uint rest = hash / (uint)groups; rest > 0; rest /= 2, weight /= 2)
+            fraction += rest % 2 * weight;
         int position = (int)(fraction * members);
-        if (members == 4) position = position / 2 + position % 2 * 2;
+        if (members == 4)
+            position = position / 2 + position % 2 * 2;
         return group + position * groups;
     }
 }

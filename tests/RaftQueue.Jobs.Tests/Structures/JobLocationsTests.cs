@@ -10,48 +10,49 @@ public sealed class JobLocationsTests
     [InlineData(1, 6_000)]
     [InlineData(2, 40)]
     public void EachSlotKeepsItsLatestLocation(ulong seed, int maxSlots) => Replay.Run(seed, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        var locations = new JobLocations(pages, PageNumber.Root, TestPages.HeaderOffset);
-        var model = new SortedDictionary<long, BlobRef>();
-        for (int step = 0; step < 60_000; step++)
         {
-            BlobRef location = BlobRef.InCell(1 + (uint)random.Below(int.MaxValue), random.Below(256), random.Below(2_000));
-            long any = random.Below(3 * maxSlots);
-            bool settles = step / 7_000 % 3 != 1;
-            if (model.Count < maxSlots && random.Below(step / 20_000 % 2 == 0 ? 3 : 6) == 0)
+            using PageStore pages = TestPages.Create();
+            var locations = new JobLocations(pages, PageNumber.Root, TestPages.HeaderOffset);
+            var model = new SortedDictionary<long, BlobRef>();
+            for (int step = 0; step < 60_000; step++)
             {
-                model.Add(locations.Allocate(location), location);
+                BlobRef location = BlobRef.InCell(1 + (uint)random.Below(int.MaxValue), random.Below(256), random.Below(2_000));
+                long any = random.Below(3 * maxSlots);
+                bool settles = step / 7_000 % 3 != 1;
+                if (model.Count < maxSlots && random.Below(step / 20_000 % 2 == 0 ? 3 : 6) == 0)
+                {
+                    model.Add(locations.Allocate(location), location);
+                }
+                else if (model.ContainsKey(any))
+                {
+                    if (random.Below(6) == 0)
+                    {
+                        locations.Free(any);
+                        model.Remove(any);
+                    }
+                    else
+                    {
+                        locations.Set(any, location, settles);
+                        model[any] = location;
+                    }
+                }
+
+                long queried = random.Below(50) == 0 ? (long)random.NextUInt64() : random.Below(3 * maxSlots);
+                Assert.Equal(model.TryGetValue(queried, out BlobRef expected), locations.TryGet(queried, out BlobRef found));
+                if (expected != default)
+                    Assert.Equal(expected, found);
+                Assert.True(locations.IsInMemory(queried, out _));
+                Assert.Equal(model.Count, locations.Count);
             }
-            else if (model.ContainsKey(any))
+
+            foreach ((long slot, BlobRef location) in model)
             {
-                if (random.Below(6) == 0)
-                {
-                    locations.Free(any);
-                    model.Remove(any);
-                }
-                else
-                {
-                    locations.Set(any, location, settles);
-                    model[any] = location;
-                }
+                Assert.True(locations.TryGet(slot, out BlobRef found));
+                Assert.Equal(location, found);
+                locations.Free(slot);
+                Assert.False(locations.TryGet(slot, out _));
             }
 
-            long queried = random.Below(50) == 0 ? (long)random.NextUInt64() : random.Below(3 * maxSlots);
-            Assert.Equal(model.TryGetValue(queried, out BlobRef expected), locations.TryGet(queried, out BlobRef found));
-            if (expected != default) Assert.Equal(expected, found);
-            Assert.True(locations.IsInMemory(queried, out _));
-            Assert.Equal(model.Count, locations.Count);
-        }
-
-        foreach ((long slot, BlobRef location) in model)
-        {
-            Assert.True(locations.TryGet(slot, out BlobRef found));
-            Assert.Equal(location, found);
-            locations.Free(slot);
-            Assert.False(locations.TryGet(slot, out _));
-        }
-
-        TestPages.AssertOnlyHeaderLeft(pages, JobLocations.HeaderSize);
-    });
+            TestPages.AssertOnlyHeaderLeft(pages, JobLocations.HeaderSize);
+        });
 }

@@ -34,13 +34,16 @@ internal sealed class MixedState
 
     public void Step(SplitMix64 random, bool growing)
     {
-        if (_items.Count == 0 || random.Below(10) < (growing ? 7 : 3)) Add(random);
-        else Remove(random.Below(_items.Count));
+        if (_items.Count == 0 || random.Below(10) < (growing ? 7 : 3))
+            Add(random);
+        else
+            Remove(random.Below(_items.Count));
     }
 
     public void RemoveAll()
     {
-        while (_items.Count > 0) Remove(_items.Count - 1);
+        while (_items.Count > 0)
+            Remove(_items.Count - 1);
     }
 
     private void Add(SplitMix64 random)
@@ -49,7 +52,8 @@ internal sealed class MixedState
         Span<byte> payload = _payload.AsSpan(0, random.Below(random.Below(50) == 0 ? _payload.Length : 150));
         payload.Fill((byte)number);
         long slot = _slab.Allocate();
-        using (RecordHandle record = _slab.Pin(slot, PageIntent.Write)) record.Bytes.Fill((byte)number);
+        using (RecordHandle record = _slab.Pin(slot, PageIntent.Write))
+            record.Bytes.Fill((byte)number);
         var item = new Item(slot, _blobs.Write(payload), new TreeEntry((long)(number >> 40), slot, slot), number % 5_000);
         Assert.True(_tree.Insert(item.Due));
         _index.Add(item.Hash, slot);
@@ -62,7 +66,8 @@ internal sealed class MixedState
         _items[at] = _items[^1];
         _items.RemoveAt(_items.Count - 1);
         bool found = false;
-        foreach (long slot in _index.Find(item.Hash)) found |= slot == item.Slot;
+        foreach (long slot in _index.Find(item.Hash))
+            found |= slot == item.Slot;
         Assert.True(found);
         Assert.True(TestPages.Holds(_slab, item.Slot));
         _slab.Free(item.Slot);

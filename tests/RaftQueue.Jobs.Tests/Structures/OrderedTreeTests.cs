@@ -13,10 +13,12 @@ public sealed class OrderedTreeTests
     /// <summary>
     /// Maps a number to an entry and preserves the order. Each field decides some comparisons and uses both high and low bits.
     /// </summary>
-    private static TreeEntry Entry(int number) => new(
-        (long)(number >> 8) << 31 | (uint)(number >> 8),
-        (long)((number >> 4) & 15) << 52 | 5,
-        (long)(number & 15) << 44 | (uint)(number & 15));
+    private static TreeEntry Entry(int number) =>
+        new(
+            (long)(number >> 8) << 31 | (uint)(number >> 8),
+            (long)((number >> 4) & 15) << 52 | 5,
+            (long)(number & 15) << 44 | (uint)(number & 15)
+        );
 
     [Theory]
     [InlineData(1, 1 << 20)]
@@ -24,55 +26,59 @@ public sealed class OrderedTreeTests
     [InlineData(3, 1 << 16)]
     [InlineData(4, 300)]
     public void BehavesLikeASortedSet(ulong seed, int range) => Replay.Run(seed, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        OrderedTree tree = Open(pages);
-        var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
-        for (int step = 0; step < 100_000; step++)
         {
-            TreeEntry entry = Entry(random.Below(range));
-            bool growing = step / 25_000 % 2 == 0;
-            int choice = random.Below(10);
-            if (choice < 2)
+            using PageStore pages = TestPages.Create();
+            OrderedTree tree = Open(pages);
+            var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
+            for (int step = 0; step < 100_000; step++)
             {
-                bool found = tree.TryNext(entry, out TreeEntry next);
-                TreeEntry expected = model.GetViewBetween(entry, Entry(range)).FirstOrDefault(e => e != entry);
-                Assert.Equal(expected, next);
-                Assert.Equal(found, expected != default);
-            }
-            else if (choice < (growing ? 8 : 4))
-            {
-                Assert.Equal(model.Add(entry), tree.Insert(entry));
-            }
-            else if (choice == 9 && model.Count > 0)
-            {
-                Assert.True(tree.TryFirst(out TreeEntry first));
-                Assert.Equal(model.Min, first);
-                Assert.True(tree.Remove(first));
-                model.Remove(first);
-            }
-            else
-            {
-                Assert.Equal(model.Remove(entry), tree.Remove(entry));
+                TreeEntry entry = Entry(random.Below(range));
+                bool growing = step / 25_000 % 2 == 0;
+                int choice = random.Below(10);
+                if (choice < 2)
+                {
+                    bool found = tree.TryNext(entry, out TreeEntry next);
+                    TreeEntry expected = model.GetViewBetween(entry, Entry(range)).FirstOrDefault(e => e != entry);
+                    Assert.Equal(expected, next);
+                    Assert.Equal(found, expected != default);
+                }
+                else if (choice < (growing ? 8 : 4))
+                {
+                    Assert.Equal(model.Add(entry), tree.Insert(entry));
+                }
+                else if (choice == 9 && model.Count > 0)
+                {
+                    Assert.True(tree.TryFirst(out TreeEntry first));
+                    Assert.Equal(model.Min, first);
+                    Assert.True(tree.Remove(first));
+                    model.Remove(first);
+                }
+                else
+                {
+                    Assert.Equal(model.Remove(entry), tree.Remove(entry));
+                }
+
+                if (step % 500 == 0)
+                {
+                    int max = random.Below(2_000);
+                    Assert.Equal(Math.Min(max, model.Count(e => e.Time <= entry.Time)), tree.CountThrough(entry.Time, max));
+                    var end = new TreeEntry(entry.Time + 50, 0, 0);
+                    Assert.Equal(
+                        Math.Min(max, model.Count(e => !e.IsBefore(entry) && e.IsBefore(end))),
+                        tree.CountBetween(entry, end, max)
+                    );
+                }
+
+                if (step % 20_000 == 19_999)
+                    Assert.Equal(model, TreeValidator.Validate(pages));
             }
 
-            if (step % 500 == 0)
-            {
-                int max = random.Below(2_000);
-                Assert.Equal(Math.Min(max, model.Count(e => e.Time <= entry.Time)), tree.CountThrough(entry.Time, max));
-                var end = new TreeEntry(entry.Time + 50, 0, 0);
-                Assert.Equal(Math.Min(max, model.Count(e => !e.IsBefore(entry) && e.IsBefore(end))), tree.CountBetween(entry, end, max));
-            }
-
-            if (step % 20_000 == 19_999) Assert.Equal(model, TreeValidator.Validate(pages));
-        }
-
-        Assert.Equal(model.Count, tree.Count);
-        foreach (TreeEntry entry in model.OrderBy(e => SplitMix64.Mix((ulong)e.Time ^ (ulong)e.Sequence ^ (ulong)e.Value)))
-            Assert.True(tree.Remove(entry));
-        Assert.False(tree.TryFirst(out _));
-        TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
-    });
+            Assert.Equal(model.Count, tree.Count);
+            foreach (TreeEntry entry in model.OrderBy(e => SplitMix64.Mix((ulong)e.Time ^ (ulong)e.Sequence ^ (ulong)e.Value)))
+                Assert.True(tree.Remove(entry));
+            Assert.False(tree.TryFirst(out _));
+            TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
+        });
 
     /// <summary>Long runs of entries let short histories, which shrink well, reach a tree height of three.</summary>
     [Fact]
@@ -85,19 +91,22 @@ public sealed class OrderedTreeTests
             from stride in Gen.Elements(1, -1, 7, -13, 7_919)
             select (kind, start, length, stride);
         Prop.ForAll(run.ListOf().ToArbitrary(), runs =>
-        {
-            using PageStore pages = TestPages.Create();
-            OrderedTree tree = Open(pages);
-            var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
-            foreach ((int Kind, int Start, int Length, int Stride) r in runs)
             {
-                Apply(tree, model, r);
-                if (!TreeValidator.Validate(pages).SequenceEqual(model)) return false;
-            }
+                using PageStore pages = TestPages.Create();
+                OrderedTree tree = Open(pages);
+                var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
+                foreach ((int Kind, int Start, int Length, int Stride) r in runs)
+                {
+                    Apply(tree, model, r);
+                    if (!TreeValidator.Validate(pages).SequenceEqual(model))
+                        return false;
+                }
 
-            while (RemoveSome(tree, 1_000) > 0) TreeValidator.Validate(pages);
-            return pages.AllocatedPages == 1;
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
+                while (RemoveSome(tree, 1_000) > 0)
+                    TreeValidator.Validate(pages);
+                return pages.AllocatedPages == 1;
+            })
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
     }
 
     /// <summary>Removes the smallest entries, one leaf's run at a time, and returns the number removed.</summary>
@@ -115,26 +124,36 @@ public sealed class OrderedTreeTests
         if (run.Kind == 4)
         {
             Assert.Equal(Math.Min(run.Length, model.Count), RemoveSome(tree, run.Length));
-            foreach (TreeEntry entry in model.Take(run.Length).ToList()) model.Remove(entry);
+            foreach (TreeEntry entry in model.Take(run.Length).ToList())
+                model.Remove(entry);
             return;
         }
 
-        TreeEntry[] entries = [.. Enumerable.Range(0, run.Length).Select(i => Entry((int)((run.Start + (long)i * run.Stride) & 0x1FFFF)))];
+        TreeEntry[] entries =
+        [
+            .. Enumerable.Range(0, run.Length).Select(i => Entry((int)((run.Start + (long)i * run.Stride) & 0x1FFFF))),
+        ];
         if (run.Kind > 4)
         {
             bool adds = run.Kind == 5;
             entries = [.. entries.Distinct().Where(entry => model.Contains(entry) != adds).Order(TreeOrder.Instance)];
-            if (adds) tree.InsertAll(entries);
-            else tree.RemoveAll(entries);
-            if (adds) model.UnionWith(entries);
-            else model.ExceptWith(entries);
+            if (adds)
+                tree.InsertAll(entries);
+            else
+                tree.RemoveAll(entries);
+            if (adds)
+                model.UnionWith(entries);
+            else
+                model.ExceptWith(entries);
             return;
         }
 
         foreach (TreeEntry entry in entries)
         {
-            if (run.Kind == 3) Assert.Equal(model.Remove(entry), tree.Remove(entry));
-            else Assert.Equal(model.Add(entry), tree.Insert(entry));
+            if (run.Kind == 3)
+                Assert.Equal(model.Remove(entry), tree.Remove(entry));
+            else
+                Assert.Equal(model.Add(entry), tree.Insert(entry));
         }
     }
 
@@ -175,7 +194,8 @@ public sealed class OrderedTreeTests
     {
         using PageStore pages = TestPages.Create();
         OrderedTree tree = Open(pages);
-        for (int i = 0; i < 215; i++) tree.Insert(Entry(i * 2));
+        for (int i = 0; i < 215; i++)
+            tree.Insert(Entry(i * 2));
         Assert.Equal(2, pages.AllocatedPages);
         tree.Insert(Entry(1));
         Assert.Equal(4, pages.AllocatedPages);
@@ -187,47 +207,50 @@ public sealed class OrderedTreeTests
     {
         using PageStore pages = TestPages.Create();
         OrderedTree tree = Open(pages);
-        for (int i = 0; i < 100_000; i++) tree.Insert(Entry(i));
+        for (int i = 0; i < 100_000; i++)
+            tree.Insert(Entry(i));
         Assert.InRange(BytesPerEntry(pages, tree), 19.0, 19.3);
         TreeValidator.Validate(pages);
     }
 
     [Fact]
     public void RandomEntriesFillTwoThirdsAtLeast() => Replay.Run(21, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        OrderedTree tree = Open(pages);
-        for (int i = 1; i <= 200_000; i++)
         {
-            tree.Insert(new TreeEntry((long)(random.NextUInt64() >> 30), i, i));
-            if (i % 10_000 == 0) Assert.InRange(BytesPerEntry(pages, tree), 19.0, 28.8);
-        }
-    });
+            using PageStore pages = TestPages.Create();
+            OrderedTree tree = Open(pages);
+            for (int i = 1; i <= 200_000; i++)
+            {
+                tree.Insert(new TreeEntry((long)(random.NextUInt64() >> 30), i, i));
+                if (i % 10_000 == 0)
+                    Assert.InRange(BytesPerEntry(pages, tree), 19.0, 28.8);
+            }
+        });
 
     private static double BytesPerEntry(PageStore pages, OrderedTree tree) =>
         (pages.AllocatedPages - 1) * (double)PageStore.PageSize / tree.Count;
 
     [Fact]
     public void TheSameHistoryGivesTheSamePages() => Replay.Run(22, random =>
-    {
-        ulong seed = random.NextUInt64();
-        using PageStore one = TestPages.Create();
-        using PageStore other = TestPages.Create();
-        RunRandomOperations(Open(one), seed, 20_000, afterStep: _ => { });
-        RunRandomOperations(Open(other), seed, 20_000, afterStep: step =>
         {
-            if (step == 7_000) other.Freeze(TestPages.Checkpoint(1));
+            ulong seed = random.NextUInt64();
+            using PageStore one = TestPages.Create();
+            using PageStore other = TestPages.Create();
+            RunRandomOperations(Open(one), seed, 20_000, afterStep: _ => { });
+            RunRandomOperations(Open(other), seed, 20_000, afterStep: step =>
+            {
+                if (step == 7_000)
+                    other.Freeze(TestPages.Checkpoint(1));
+            });
+            TestPages.AssertSame(one, other);
         });
-        TestPages.AssertSame(one, other);
-    });
 
     [Fact]
     public void NoPageIsWrittenUnderAReadPin() => Replay.Run(23, random =>
-    {
-        using PageStore pages = TestPages.Create(checkReads: true);
-        RunRandomOperations(Open(pages), random.NextUInt64(), 3_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
-        TreeValidator.Validate(pages);
-    });
+        {
+            using PageStore pages = TestPages.Create(checkReads: true);
+            RunRandomOperations(Open(pages), random.NextUInt64(), 3_000, afterStep: _ => Assert.Equal(0, pages.LivePins));
+            TreeValidator.Validate(pages);
+        });
 
     private static void RunRandomOperations(OrderedTree tree, ulong seed, int steps, Action<int> afterStep)
     {
@@ -235,8 +258,10 @@ public sealed class OrderedTreeTests
         for (int step = 0; step < steps; step++)
         {
             TreeEntry entry = Entry(random.Below(5_000));
-            if (random.Below(5) < 3) tree.Insert(entry);
-            else tree.Remove(entry);
+            if (random.Below(5) < 3)
+                tree.Insert(entry);
+            else
+                tree.Remove(entry);
             afterStep(step);
         }
     }

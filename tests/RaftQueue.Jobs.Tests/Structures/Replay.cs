@@ -20,8 +20,10 @@ internal static class Replay
         catch (Exception failure)
         {
             throw new InvalidOperationException(
-                $"Failed with seed {seed}. To reproduce: {Variable}={seed} dotnet test -c Release tests/RaftQueue.Jobs.Tests --filter \"DisplayName~{name}\"",
-                failure);
+                $"Failed with seed {seed}. To reproduce: {Variable}={seed} dotnet test -c Release "
+                    + $"tests/RaftQueue.Jobs.Tests --filter \"DisplayName~{name}\"",
+                failure
+            );
         }
     }
 
@@ -30,7 +32,8 @@ internal static class Replay
     public static byte[] Bytes(this SplitMix64 random, int length)
     {
         var bytes = new byte[length];
-        for (int i = 0; i < length; i++) bytes[i] = (byte)random.NextUInt64();
+        for (int i = 0; i < length; i++)
+            bytes[i] = (byte)random.NextUInt64();
         return bytes;
     }
 }

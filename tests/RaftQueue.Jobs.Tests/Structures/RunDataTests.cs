@@ -9,52 +9,80 @@ public sealed class RunDataTests
 {
     private const long Begin = 1_790_000_000_000;
 
-    private sealed record ExpectedAttempt(uint Number, string Worker, long StartedAt, AttemptOutcome Outcome, long EndedAt, string Error);
+    private sealed record ExpectedAttempt(
+        uint Number,
+        string Worker,
+        long StartedAt,
+        AttemptOutcome Outcome,
+        long EndedAt,
+        string Error
+    );
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     public void AnyAttemptHistoryRoundTrips(ulong seed) => Replay.Run(seed, random =>
-    {
-        using PageStore pages = TestPages.Create();
-        BlobStore blobs = Open(pages);
-        RunData run = new(blobs), other = new(blobs);
-        BlobRef blob = default;
-        var expected = new List<ExpectedAttempt>();
-        long now = Begin;
-        string result = "";
-        for (int step = 0; step < 300; step++)
         {
-            run.Load(blob);
-            string worker = random.Below(3) switch { 0 => "", 1 => "worker-a", _ => $"worker-{random.Below(1000)}" };
-            now += random.Below(4) == 0 ? 0 : 1L << random.Below(42);
-            uint number = (uint)random.Below(300);
-            run.Begin(number, Encoding.UTF8.GetBytes(worker), now, leaseKey: (long)random.Below(3) << random.Below(40));
-            expected.Add(new ExpectedAttempt(number, worker, now, AttemptOutcome.Running, 0, ""));
-            Save();
-            if (random.Below(10) == 0) continue; // A revoked lease leaves its attempt unchanged.
-            run.Load(blob);
-            now += random.Below(1 << 20);
-            string error = random.Below(2) == 0 ? "" : new string('e', random.Below(300));
-            var outcome = (AttemptOutcome)(1 + random.Below(5));
-            run.End(outcome, Encoding.UTF8.GetBytes(error), now);
-            expected[^1] = expected[^1] with { Outcome = outcome, EndedAt = now, Error = error };
-            result = new string('r', random.Below(200));
-            run.SetResult(Encoding.UTF8.GetBytes(result));
-            run.FinishedAt = random.Below(2) == 0 ? 0 : now;
-            Save();
-        }
+            using PageStore pages = TestPages.Create();
+            BlobStore blobs = Open(pages);
+            RunData run = new(blobs),
+                other = new(blobs);
+            BlobRef blob = default;
+            var expected = new List<ExpectedAttempt>();
+            long now = Begin;
+            string result = "";
+            for (int step = 0; step < 300; step++)
+            {
+                run.Load(blob);
+                string worker = random.Below(3) switch
+                {
+                    0 => "",
+                    1 => "worker-a",
+                    _ => $"worker-{random.Below(1000)}",
+                };
+                now += random.Below(4) == 0 ? 0 : 1L << random.Below(42);
+                uint number = (uint)random.Below(300);
+                run.Begin(number, Encoding.UTF8.GetBytes(worker), now, leaseKey: (long)random.Below(3) << random.Below(40));
+                expected.Add(new ExpectedAttempt(number, worker, now, AttemptOutcome.Running, 0, ""));
+                Save();
+                if (random.Below(10) == 0)
+                    continue; // A revoked lease leaves its attempt unchanged.
+                run.Load(blob);
+                now += random.Below(1 << 20);
+                string error = random.Below(2) == 0 ? "" : new string('e', random.Below(300));
+                var outcome = (AttemptOutcome)(1 + random.Below(5));
+                run.End(outcome, Encoding.UTF8.GetBytes(error), now);
+                expected[^1] = expected[^1] with { Outcome = outcome, EndedAt = now, Error = error };
+                result = new string('r', random.Below(200));
+                run.SetResult(Encoding.UTF8.GetBytes(result));
+                run.FinishedAt = random.Below(2) == 0 ? 0 : now;
+                Save();
+            }
 
-        void Save()
-        {
-            (long started, long finished, long key, string progress) = (run.StartedAt, run.FinishedAt, run.LeaseKey, Encoding.UTF8.GetString(run.Progress));
-            blob = run.Save(blob);
-            other.Load(blob);
-            Assert.Equal((started, finished, key, progress, result), (other.StartedAt, other.FinishedAt, other.LeaseKey, Encoding.UTF8.GetString(other.Progress), Encoding.UTF8.GetString(other.Result)));
-            Assert.Equal(expected.TakeLast(JobLimits.RetainedAttempts), Attempts(other));
-        }
-    });
+            void Save()
+            {
+                (long started, long finished, long key, string progress) = (
+                    run.StartedAt,
+                    run.FinishedAt,
+                    run.LeaseKey,
+                    Encoding.UTF8.GetString(run.Progress)
+                );
+                blob = run.Save(blob);
+                other.Load(blob);
+                Assert.Equal(
+                    (started, finished, key, progress, result),
+                    (
+                        other.StartedAt,
+                        other.FinishedAt,
+                        other.LeaseKey,
+                        Encoding.UTF8.GetString(other.Progress),
+                        Encoding.UTF8.GetString(other.Result)
+                    )
+                );
+                Assert.Equal(expected.TakeLast(JobLimits.RetainedAttempts), Attempts(other));
+            }
+        });
 
     [Fact]
     public void TenRunsByOneWorkerAreSmall()
@@ -82,7 +110,13 @@ public sealed class RunDataTests
         {
             RunAttempt attempt = run.Attempt(i);
             yield return new ExpectedAttempt(
-                attempt.Number, Encoding.UTF8.GetString(run.Bytes(attempt.Worker)), attempt.StartedAt, attempt.Outcome, attempt.EndedAt, Encoding.UTF8.GetString(run.Bytes(attempt.Error)));
+                attempt.Number,
+                Encoding.UTF8.GetString(run.Bytes(attempt.Worker)),
+                attempt.StartedAt,
+                attempt.Outcome,
+                attempt.EndedAt,
+                Encoding.UTF8.GetString(run.Bytes(attempt.Error))
+            );
         }
     }
 }

@@ -11,8 +11,7 @@ internal static class TestPages
     /// </summary>
     public const int HeaderOffset = 136;
 
-    public static PageStore Create(bool checkReads = false) =>
-        PageStore.Create(new PageStoreOptions { CheckReads = checkReads });
+    public static PageStore Create(bool checkReads = false) => PageStore.Create(new PageStoreOptions { CheckReads = checkReads });
 
     /// <summary>Returns every allocated page with its bytes, in order.</summary>
     public static IEnumerable<(uint Page, byte[] Bytes)> Dump(PageStore pages)
@@ -20,7 +19,8 @@ internal static class TestPages
         long left = pages.AllocatedPages;
         for (uint page = 1; left > 0; page++)
         {
-            if (!pages.IsAllocated(new PageNumber(page))) continue;
+            if (!pages.IsAllocated(new PageNumber(page)))
+                continue;
             left--;
             yield return (page, Copy(pages, page));
         }
@@ -53,20 +53,22 @@ internal static class TestPages
         Assert.True(root.AsSpan().IndexOfAnyExcept((byte)0) < 0, "a structure wrote outside its header");
     }
 
-    public static CheckpointInfo Checkpoint(long index) => new()
-    {
-        Shard = new ShardId(0),
-        Index = new LogIndex(index),
-        Term = new Term(1),
-        TimestampMs = 0,
-        StateHash = 0,
-        Membership = [],
-    };
+    public static CheckpointInfo Checkpoint(long index) =>
+        new()
+        {
+            Shard = new ShardId(0),
+            Index = new LogIndex(index),
+            Term = new Term(1),
+            TimestampMs = 0,
+            StateHash = 0,
+            Membership = [],
+        };
 
     /// <summary>Returns whether the slot holds a record. Any number may be passed.</summary>
     public static bool Holds(RecordSlab slab, long slot)
     {
-        if (!slab.TryPin(slot, PageIntent.Read, out RecordHandle record)) return false;
+        if (!slab.TryPin(slot, PageIntent.Read, out RecordHandle record))
+            return false;
         record.Dispose();
         return true;
     }

@@ -66,9 +66,11 @@ internal sealed class TreeValidator
         Assert.Equal(0, bytes[3]);
         int capacity = level == 0 ? LeafCapacity : InnerCapacity;
         int minCount = level == 0 ? 1 : 2;
-        if (!isRoot && next != 0) minCount = capacity * 7 / 16;
+        if (!isRoot && next != 0)
+            minCount = capacity * 7 / 16;
         Assert.InRange(count, minCount, capacity);
-        if (!_levels.TryGetValue(level, out List<(uint, uint)>? nodes)) _levels[level] = nodes = [];
+        if (!_levels.TryGetValue(level, out List<(uint, uint)>? nodes))
+            _levels[level] = nodes = [];
         nodes.Add((page, next));
 
         int stride = level == 0 ? 19 : 23;
@@ -88,7 +90,8 @@ internal sealed class TreeValidator
                 continue;
             }
 
-            if (i == 0) Assert.Equal(lower ?? default, key);
+            if (i == 0)
+                Assert.Equal(lower ?? default, key);
             TreeEntry? end = i + 1 < count ? Decode(bytes.AsSpan(8 + (i + 1) * stride, stride)) : upper;
             CheckNode(BinaryPrimitives.ReadUInt32LittleEndian(entry[19..]), level - 1, isRoot: false, i == 0 ? lower : key, end);
         }
@@ -96,11 +99,14 @@ internal sealed class TreeValidator
 
     private static TreeEntry Decode(ReadOnlySpan<byte> bytes)
     {
-        UInt128 number = ((UInt128)BinaryPrimitives.ReadUInt64LittleEndian(bytes) << 64)
-            | BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]);
+        UInt128 number =
+            ((UInt128)BinaryPrimitives.ReadUInt64LittleEndian(bytes) << 64) | BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]);
         long low = bytes[16] | ((long)bytes[17] << 8) | ((long)bytes[18] << 16);
         return new TreeEntry(
-            (long)(number >> 80), (long)(number >> 24) & TreeEntry.MaxSequence, ((long)(number & 0xFFFFFF) << 24) | low);
+            (long)(number >> 80),
+            (long)(number >> 24) & TreeEntry.MaxSequence,
+            ((long)(number & 0xFFFFFF) << 24) | low
+        );
     }
 
     private static bool Less(TreeEntry left, TreeEntry right) => TreeOrder.Compare(left, right) < 0;

@@ -9,12 +9,20 @@ namespace RaftQueue.Jobs.Tests.Support;
 /// <summary>Encodes command bodies from simple test types.</summary>
 public static class Bodies
 {
-    public static byte[] Enqueue(string queue, bool single, IReadOnlyList<PlainJob> jobs, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) =>
-        {
-            EnqueueCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), single, jobs.Count);
-            foreach (PlainJob job in jobs) job.Write(writer);
-        });
+    public static byte[] Enqueue(
+        string queue,
+        bool single,
+        IReadOnlyList<PlainJob> jobs,
+        (int Key, int Body)? idempotency = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                EnqueueCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), single, jobs.Count);
+                foreach (PlainJob job in jobs)
+                    job.Write(writer);
+            }
+        );
 
     public static byte[] Lease(
         IReadOnlyList<string> queues,
@@ -23,17 +31,29 @@ public static class Bodies
         string? worker = null,
         long pullAheadMs = 0,
         long maxBytes = 8 << 20,
-        (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
-        {
-            LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count);
-            foreach (string queue in queues) writer.WriteString(queue);
-            LeaseCommand.WriteEnd(writer, maxJobs, leaseMs, Encoding.UTF8.GetBytes(worker ?? ""), pullAheadMs, maxBytes);
-        });
+        (int Key, int Body)? idempotency = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count);
+                foreach (string queue in queues)
+                    writer.WriteString(queue);
+                LeaseCommand.WriteEnd(writer, maxJobs, leaseMs, Encoding.UTF8.GetBytes(worker ?? ""), pullAheadMs, maxBytes);
+            }
+        );
 
     public static byte[] Ack(
-        IReadOnlyList<LeaseToken> tokens, string? result = null, (int Key, int Body)? idempotency = null, IReadOnlyList<ModelFollowUp>? followUps = null) =>
-        Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new AckItem { Lease = LeaseReference.Of(token), Result = Utf8(result), FollowUps = ModelFollowUp.Encode(followUps ?? []) }.Write(writer));
+        IReadOnlyList<LeaseToken> tokens,
+        string? result = null,
+        (int Key, int Body)? idempotency = null,
+        IReadOnlyList<ModelFollowUp>? followUps = null
+    ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new AckItem
+            {
+                Lease = LeaseReference.Of(token),
+                Result = Utf8(result),
+                FollowUps = ModelFollowUp.Encode(followUps ?? []),
+            }.Write(writer));
 
     public static byte[] Nack(
         IReadOnlyList<LeaseToken> tokens,
@@ -41,9 +61,8 @@ public static class Bodies
         long? delayMs = null,
         bool dead = false,
         (int Key, int Body)? idempotency = null,
-        IReadOnlyList<ModelFollowUp>? followUps = null) =>
-        Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new NackItem
+        IReadOnlyList<ModelFollowUp>? followUps = null
+    ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new NackItem
             {
                 Lease = LeaseReference.Of(token),
                 Error = Utf8(error),
@@ -52,13 +71,26 @@ public static class Bodies
                 FollowUps = ModelFollowUp.Encode(followUps ?? []),
             }.Write(writer));
 
-    public static byte[] Extend(IReadOnlyList<LeaseToken> tokens, long leaseMs, string? progress = null, (int Key, int Body)? idempotency = null) =>
-        Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new ExtendItem { Lease = LeaseReference.Of(token), LeaseMs = leaseMs, Progress = Utf8(progress) }.Write(writer));
+    public static byte[] Extend(
+        IReadOnlyList<LeaseToken> tokens,
+        long leaseMs,
+        string? progress = null,
+        (int Key, int Body)? idempotency = null
+    ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new ExtendItem
+            {
+                Lease = LeaseReference.Of(token),
+                LeaseMs = leaseMs,
+                Progress = Utf8(progress),
+            }.Write(writer));
 
-    public static byte[] Release(IReadOnlyList<LeaseToken> tokens, long? delayMs = null, (int Key, int Body)? idempotency = null) =>
+    public static byte[] Release(
+        IReadOnlyList<LeaseToken> tokens,
+        long? delayMs = null,
+        (int Key, int Body)? idempotency = null
+    ) =>
         Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new ReleaseItem { Lease = LeaseReference.Of(token), DelayMs = delayMs }.Write(writer));
+            new ReleaseItem { Lease = LeaseReference.Of(token), DelayMs = delayMs }.Write(writer)
+        );
 
     public static byte[] Reschedule(
         IReadOnlyList<LeaseToken> tokens,
@@ -67,8 +99,8 @@ public static class Bodies
         string? payload = null,
         int? priority = null,
         (int Key, int Body)? idempotency = null,
-        IReadOnlyList<ModelFollowUp>? followUps = null) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new RescheduleItem
+        IReadOnlyList<ModelFollowUp>? followUps = null
+    ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new RescheduleItem
             {
                 Lease = LeaseReference.Of(token),
                 DelayMs = delayMs,
@@ -83,76 +115,133 @@ public static class Bodies
     public static byte[] CancelOrRetry(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, Envelope(idempotency), id, ifVersion));
 
-    public static byte[] Change(JobId id, ChangedFields fields, PlainJob job, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) =>
-        {
-            ChangeCommand.WriteStart(writer, Envelope(idempotency), id, ifVersion, fields);
-            job.Write(writer);
-        });
+    public static byte[] Change(
+        JobId id,
+        ChangedFields fields,
+        PlainJob job,
+        long? ifVersion = null,
+        (int Key, int Body)? idempotency = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                ChangeCommand.WriteStart(writer, Envelope(idempotency), id, ifVersion, fields);
+                job.Write(writer);
+            }
+        );
 
     /// <summary>Encodes the body of a purge, redrive, pause or resume command.</summary>
     public static byte[] Operation(string queue, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) => QueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue)));
+        Command.Encode(
+            (in MessagePackWriter writer) => QueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue))
+        );
 
     public static byte[] DeleteQueue(string queue, bool force, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) => DeleteQueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), force));
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                DeleteQueueCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), force)
+        );
 
     /// <summary>Encodes the body of a bulk command.</summary>
     /// <param name="to">The target queue of a move, or null for any other action.</param>
-    public static byte[] Bulk(BulkAction action, ModelFilter filter, (int Key, int Body)? idempotency = null, string? to = null) =>
-        Command.Encode((in MessagePackWriter writer) => BulkCommand.Write(writer, Envelope(idempotency), action, filter.Encoded(), Utf8(to)));
+    public static byte[] Bulk(
+        BulkAction action,
+        ModelFilter filter,
+        (int Key, int Body)? idempotency = null,
+        string? to = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) => BulkCommand.Write(writer, Envelope(idempotency), action, filter.Encoded(), Utf8(to))
+        );
 
     public static byte[] PutLimit(string name, Limit? limit, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) => PutLimitCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name), limit));
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                PutLimitCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name), limit)
+        );
 
     public static byte[] PutQueue(string queue, bool replaceAll, BodyWriter settings) =>
-        Command.Encode((in MessagePackWriter writer) =>
-            PutQueueCommand.Write(writer, default, Encoding.UTF8.GetBytes(queue), replaceAll, Command.Encode(settings)));
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                PutQueueCommand.Write(writer, default, Encoding.UTF8.GetBytes(queue), replaceAll, Command.Encode(settings))
+        );
 
     public static byte[] PutSchedule(string name, PlainSchedule schedule) =>
         Command.Encode((in MessagePackWriter writer) => schedule.Write(writer, Encoding.UTF8.GetBytes(name)));
 
     /// <summary>Encodes the body of a command that deletes, pauses, resumes or runs a schedule.</summary>
     public static byte[] Schedule(string name, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name)));
+        Command.Encode(
+            (in MessagePackWriter writer) => ScheduleCommand.Write(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(name))
+        );
 
-    public static byte[] ScheduleTimes(string name, ulong number, long after, params long[] times) => Command.Encode((in MessagePackWriter writer) =>
-    {
-        writer.WriteArrayHeader(1);
-        ScheduleTimesItem.Write(writer, Encoding.UTF8.GetBytes(name), number, after, times);
-    });
+    public static byte[] ScheduleTimes(string name, ulong number, long after, params long[] times) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                writer.WriteArrayHeader(1);
+                ScheduleTimesItem.Write(writer, Encoding.UTF8.GetBytes(name), number, after, times);
+            }
+        );
 
     /// <summary>Encodes the dead letter of a job that had one attempt and died in queue "q" of another shard.</summary>
-    public static byte[] DeadLetter(string queue, PlainJob job, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
-    {
-        var origin = new JobReference { Id = new JobId(5, new Primitives.ShardId(1), 5), Queue = "q"u8 };
-        DeadLetterCommand.WriteStart(writer, Envelope(idempotency), Encoding.UTF8.GetBytes(queue), origin, JobReason.Attempts, BitConverter.GetBytes(ModelDeadLetter.HashOf("q")));
-        writer.WriteArrayHeader(1);
-        writer.WriteArrayHeader(6);
-        writer.WriteInt64(1);
-        writer.WriteString("w");
-        writer.WriteInt64(long.MaxValue - 1); // That shard's clock is ahead.
-        writer.WriteInt64(long.MaxValue);
-        writer.WriteInt64((byte)AttemptOutcome.Failed);
-        writer.WriteString("boom");
-        job.Write(writer);
-    });
+    public static byte[] DeadLetter(string queue, PlainJob job, (int Key, int Body)? idempotency = null) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                var origin = new JobReference { Id = new JobId(5, new Primitives.ShardId(1), 5), Queue = "q"u8 };
+                DeadLetterCommand.WriteStart(
+                    writer,
+                    Envelope(idempotency),
+                    Encoding.UTF8.GetBytes(queue),
+                    origin,
+                    JobReason.Attempts,
+                    BitConverter.GetBytes(ModelDeadLetter.HashOf("q"))
+                );
+                writer.WriteArrayHeader(1);
+                writer.WriteArrayHeader(6);
+                writer.WriteInt64(1);
+                writer.WriteString("w");
+                writer.WriteInt64(long.MaxValue - 1); // That shard's clock is ahead.
+                writer.WriteInt64(long.MaxValue);
+                writer.WriteInt64((byte)AttemptOutcome.Failed);
+                writer.WriteString("boom");
+                job.Write(writer);
+            }
+        );
 
     /// <summary>Encodes another shard's request to await jobs. Each dependency carries its registration number.</summary>
-    public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null) => Command.Encode((in MessagePackWriter writer) =>
-    {
-        Envelope(idempotency).WriteStart(writer, 2);
-        AwaitCommand.WriteContent(writer, from, jobs);
-    });
+    public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                Envelope(idempotency).WriteStart(writer, 2);
+                AwaitCommand.WriteContent(writer, from, jobs);
+            }
+        );
 
     public static byte[] DependencyChanged(
-        ulong number, ulong version, DependencyStatus status, bool wasCancelled, string? result, (int Key, int Body)? idempotency = null) =>
-        Command.Encode((in MessagePackWriter writer) =>
-        {
-            Envelope(idempotency).WriteStart(writer, 2);
-            new DependencyChangedCommand { Number = number, Version = version, Status = status, WasCancelled = wasCancelled, Result = Utf8(result) }
-                .WriteContent(writer);
-        });
+        ulong number,
+        ulong version,
+        DependencyStatus status,
+        bool wasCancelled,
+        string? result,
+        (int Key, int Body)? idempotency = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                Envelope(idempotency).WriteStart(writer, 2);
+                new DependencyChangedCommand
+                {
+                    Number = number,
+                    Version = version,
+                    Status = status,
+                    WasCancelled = wasCancelled,
+                    Result = Utf8(result),
+                }.WriteContent(writer);
+            }
+        );
 
     public static byte[] HoldDependencies(params JobId[] jobs) =>
         Command.Encode((in MessagePackWriter writer) => HoldDependenciesCommand.Write(writer, jobs));
@@ -160,12 +249,19 @@ public static class Bodies
     /// <summary>Encodes the confirmation that an outbox message was delivered.</summary>
     /// <param name="id">The dead job that was sent.</param>
     /// <param name="movedTo">The job's id in the target shard, or null if that shard rejected it.</param>
-    public static byte[] Delivered(JobId id, JobId? movedTo) => Command.Encode((in MessagePackWriter writer) => new DeliveredCommand
-    {
-        Slot = id.Slot,
-        Sequence = id.Sequence,
-        Result = Command.Encode((in MessagePackWriter result) => (movedTo is { } there ? new JobReference { Id = there, Queue = "there"u8 } : default).Write(result)),
-    }.Write(writer));
+    public static byte[] Delivered(JobId id, JobId? movedTo) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                new DeliveredCommand
+                {
+                    Slot = id.Slot,
+                    Sequence = id.Sequence,
+                    Result = Command.Encode(
+                        (in MessagePackWriter result) =>
+                            (movedTo is { } there ? new JobReference { Id = there, Queue = "there"u8 } : default).Write(result)
+                    ),
+                }.Write(writer)
+        );
 
     public static byte[] Settings(ReplicatedSettings settings) =>
         Command.Encode((in MessagePackWriter writer) => SettingsCommand.Write(writer, settings));
@@ -175,15 +271,19 @@ public static class Bodies
     private delegate void ItemWriter(LeaseToken token, in MessagePackWriter writer);
 
     private static byte[] Tokens(IReadOnlyList<LeaseToken> tokens, (int Key, int Body)? idempotency, ItemWriter item) =>
-        Command.Encode((in MessagePackWriter writer) =>
-        {
-            TokenCommand.WriteStart(writer, Envelope(idempotency), tokens.Count);
-            foreach (LeaseToken token in tokens) item(token, writer);
-        });
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                TokenCommand.WriteStart(writer, Envelope(idempotency), tokens.Count);
+                foreach (LeaseToken token in tokens)
+                    item(token, writer);
+            }
+        );
 
     private static CommandEnvelope Envelope((int Key, int Body)? idempotency)
     {
-        if (idempotency is not { } given) return default;
+        if (idempotency is not { } given)
+            return default;
         byte[] key = new byte[CommandEnvelope.HashBytes];
         byte[] body = new byte[CommandEnvelope.HashBytes];
         BitConverter.TryWriteBytes(key, given.Key + 1);

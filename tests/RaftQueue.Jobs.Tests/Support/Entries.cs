@@ -20,7 +20,8 @@ public static class Entries
             new Term(1),
             new LogIndex(index),
             timestampMs,
-            length);
+            length
+        );
         header.Seal(entry);
         return entry;
     }

@@ -28,7 +28,14 @@ public sealed class Replica : IDisposable
 
     public JobStore Store { get; private set; }
 
-    public ApplyOutput Output { get; } = new() { Local = Local, Created = [], OperationSteps = [], IsAwaited = static _ => true };
+    public ApplyOutput Output { get; } =
+        new()
+        {
+            Local = Local,
+            Created = [],
+            OperationSteps = [],
+            IsAwaited = static _ => true,
+        };
 
     public void Apply(byte[] entry)
     {
@@ -50,7 +57,8 @@ public sealed class Replica : IDisposable
     {
         using (CheckpointWriter writer = file.BeginWrite(Pages.Freeze(Checkpoint())))
         {
-            while (writer.Outcome == CheckpointOutcome.Writing) writer.RunOnce();
+            while (writer.Outcome == CheckpointOutcome.Writing)
+                writer.RunOnce();
             writer.Commit();
         }
 
@@ -60,17 +68,17 @@ public sealed class Replica : IDisposable
         Store = JobStore.Open(Pages);
     }
 
-    public CheckpointInfo Checkpoint() => new()
-    {
-        Index = Store.AppliedIndex,
-        Term = Store.AppliedTerm,
-        TimestampMs = Store.LastTimestampMs,
-        StateHash = Store.StateHash,
-    };
+    public CheckpointInfo Checkpoint() =>
+        new()
+        {
+            Index = Store.AppliedIndex,
+            Term = Store.AppliedTerm,
+            TimestampMs = Store.LastTimestampMs,
+            StateHash = Store.StateHash,
+        };
 
     /// <summary>Returns the encoded results of the last entry.</summary>
-    public List<byte[]> Results() =>
-        Output.Results.ConvertAll(result => Output.Encoded(result).ToArray());
+    public List<byte[]> Results() => Output.Results.ConvertAll(result => Output.Encoded(result).ToArray());
 
     /// <summary>Returns the job as text, or null if it does not exist.</summary>
     public string? Job(JobId id) => Snapshot(id)?.ToString();
@@ -79,7 +87,8 @@ public sealed class Replica : IDisposable
     public JobShot? Snapshot(JobId id)
     {
         using var buffer = new PooledBuffer();
-        if (!Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer))) return null;
+        if (!Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)))
+            return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(JobView.TryRead(ref reader, out JobView view));
         Assert.True(reader.IsAtEnd);
@@ -90,7 +99,8 @@ public sealed class Replica : IDisposable
     public string? Queue(string name)
     {
         using var buffer = new PooledBuffer();
-        if (!Store.TryWriteQueue(System.Text.Encoding.UTF8.GetBytes(name), new MessagePackWriter(buffer))) return null;
+        if (!Store.TryWriteQueue(System.Text.Encoding.UTF8.GetBytes(name), new MessagePackWriter(buffer)))
+            return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(QueueView.TryRead(ref reader, out QueueView view));
         return ViewText.Of(view).ToString();
@@ -116,7 +126,8 @@ public sealed class Replica : IDisposable
     public string? Operation(OperationId id)
     {
         using var buffer = new PooledBuffer();
-        if (!Store.TryWriteOperation(id, new MessagePackWriter(buffer))) return null;
+        if (!Store.TryWriteOperation(id, new MessagePackWriter(buffer)))
+            return null;
         var reader = new MessagePackReader(buffer.WrittenSpan);
         Assert.True(OperationView.TryRead(ref reader, out OperationView view));
         return ResultText.Operation(view.Done, view.Matched, view.Changed, view.Skipped);

@@ -10,9 +10,7 @@ public sealed class Shard(Replica replica) : IDisposable
     private long _index;
 
     public Shard()
-        : this(new Replica())
-    {
-    }
+        : this(new Replica()) { }
 
     public Replica Replica { get; } = replica;
 
@@ -55,8 +53,10 @@ public sealed class Shard(Replica replica) : IDisposable
     }
 
     /// <summary>Applies the first entry of a cluster that was restored from this state.</summary>
-    public void BeginRestored() => Replica.Apply(
-        Entries.Build(++_index, Now, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])]));
+    public void BeginRestored() =>
+        Replica.Apply(
+            Entries.Build(++_index, Now, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])])
+        );
 
     public string Text(JobId id) => Replica.Job(id) ?? "none";
 

@@ -32,18 +32,27 @@ public sealed class CronTests
         TimeZoneInfo berlin = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
         Cron parsed = Parse(cron, berlin);
         var local = DateTime.Parse(after, CultureInfo.InvariantCulture);
-        long time = new DateTimeOffset(local, berlin.GetUtcOffset(local)).AddMilliseconds(after.Length > 10 ? 0 : -1).ToUnixTimeMilliseconds();
+        long time = new DateTimeOffset(local, berlin.GetUtcOffset(local))
+            .AddMilliseconds(after.Length > 10 ? 0 : -1)
+            .ToUnixTimeMilliseconds();
         var shown = new List<string>();
         string[] times = expected.Split(' ');
         foreach (string wanted in times)
         {
             time = parsed.Next(time)!.Value;
             DateTimeOffset next = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(time), berlin);
-            shown.Add(next.ToString("HH:mm", CultureInfo.InvariantCulture) + (wanted.Contains('+', StringComparison.Ordinal) ? $"+{next.Offset.Hours}" : ""));
+            shown.Add(
+                next.ToString("HH:mm", CultureInfo.InvariantCulture)
+                    + (wanted.Contains('+', StringComparison.Ordinal) ? $"+{next.Offset.Hours}" : "")
+            );
         }
 
         Assert.Equal(times, shown);
-        if (after.Length == 10) Assert.True(parsed.Next(time) >= new DateTimeOffset(local, default).AddDays(1).AddHours(-2).ToUnixTimeMilliseconds(), "there is no further occurrence that day");
+        if (after.Length == 10)
+            Assert.True(
+                parsed.Next(time) >= new DateTimeOffset(local, default).AddDays(1).AddHours(-2).ToUnixTimeMilliseconds(),
+                "there is no further occurrence that day"
+            );
     }
 
     /// <summary>In Havana, the hour after midnight is repeated when the clocks go back.</summary>
@@ -57,7 +66,10 @@ public sealed class CronTests
         foreach (string wanted in new[] { "2026-11-01T04:30Z", "2026-11-01T05:30Z", "2026-11-02T05:30Z" })
         {
             time = parsed.Next(time)!.Value;
-            Assert.Equal(DateTimeOffset.Parse(wanted, CultureInfo.InvariantCulture), DateTimeOffset.FromUnixTimeMilliseconds(time));
+            Assert.Equal(
+                DateTimeOffset.Parse(wanted, CultureInfo.InvariantCulture),
+                DateTimeOffset.FromUnixTimeMilliseconds(time)
+            );
         }
     }
 
@@ -103,7 +115,8 @@ public sealed class CronTests
     }
 
     [Fact]
-    public void SixFieldsBeginWithTheSecond() => Assert.Equal(1_010_000, Parse("*/10 * * * * *", TimeZoneInfo.Utc).Next(1_000_000));
+    public void SixFieldsBeginWithTheSecond() =>
+        Assert.Equal(1_010_000, Parse("*/10 * * * * *", TimeZoneInfo.Utc).Next(1_000_000));
 
     [Fact]
     public void AnImpossibleDateHasNoOccurrence() => Assert.Null(Parse("0 0 31 2 *", TimeZoneInfo.Utc).Next(0));
@@ -117,9 +130,15 @@ public sealed class CronTests
     [InlineData("*/0 * * * *", "\"0\" in \"*/0\" is not a valid step: use a positive integer.")]
     [InlineData("5/15 * * * *", "\"5/15\" is not a valid minute: a step needs a range, such as 5-59/15.")]
     [InlineData("* 22-2 * * *", "\"22-2\" is not a valid hour: the range ends before it begins.")]
-    [InlineData("* * * *", "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first.")]
+    [InlineData(
+        "* * * *",
+        "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first."
+    )]
     [InlineData("1,,2 * * * *", " is not a valid minute: use 0 to 59.")]
-    [InlineData("@reboot", "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly.")]
+    [InlineData(
+        "@reboot",
+        "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly."
+    )]
     public void AnErrorNamesTheFieldItsValueAndTheValidRange(string cron, string error)
     {
         Assert.False(Cron.TryParse(cron, TimeZoneInfo.Utc, out _, out string actualError));

@@ -23,7 +23,8 @@ public sealed class RecurrenceTests
 
     private static Recurrence Of(string? cron)
     {
-        if (cron is null) return Recurrence.Every(Hour);
+        if (cron is null)
+            return Recurrence.Every(Hour);
         Assert.True(Recurrence.TryFromCron(cron, TimeZoneInfo.Utc, out Recurrence? recurrence, out _));
         return recurrence;
     }

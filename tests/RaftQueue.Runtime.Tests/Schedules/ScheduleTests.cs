@@ -44,24 +44,37 @@ public sealed class ScheduleTests
     {
         Put(new PlainSchedule { Cron = "* * * * *", Missed = missed });
         _cluster.RunFor(2 * Minute);
-        foreach (SimulatedNode node in _cluster.Nodes) _cluster.Crash(node, CrashMode.ProcessDeath);
+        foreach (SimulatedNode node in _cluster.Nodes)
+            _cluster.Crash(node, CrashMode.ProcessDeath);
         _cluster.RunFor(100 * Minute);
         _cluster.StartAll();
         _cluster.RunFor(2 * Minute);
         List<long> fired = [.. Fired().Select(time => time / Minute)];
         Assert.Equal(fired.Distinct(), fired);
         int gap = Enumerable.Range(1, fired.Count - 1).Select(i => (int)(fired[i] - fired[i - 1])).Max();
-        if (missed == MissedChoice.All) Assert.Equal(1, gap);
-        else Assert.InRange(gap, 95, 102);
+        if (missed == MissedChoice.All)
+            Assert.Equal(1, gap);
+        else
+            Assert.InRange(gap, 95, 102);
         // The last occurrence before the cluster restarts is less than a minute late, so it does not count as missed.
-        Assert.Equal(missed switch { MissedChoice.All => 104, MissedChoice.One => 6, _ => 5 }, fired.Count);
+        Assert.Equal(
+            missed switch
+            {
+                MissedChoice.All => 104,
+                MissedChoice.One => 6,
+                _ => 5,
+            },
+            fired.Count
+        );
     }
 
     private void Put(PlainSchedule schedule)
     {
         using var body = new PooledBuffer();
         schedule.Write(new MessagePackWriter(body), "s"u8);
-        ValueTask<CommandOutcome> put = _cluster.AwaitLeader().Node!.SubmitAsync(default, CommandType.PutSchedule, body.WrittenSpan);
+        ValueTask<CommandOutcome> put = _cluster
+            .AwaitLeader()
+            .Node!.SubmitAsync(default, CommandType.PutSchedule, body.WrittenSpan);
         Assert.Equal(ResultCode.Ok, _cluster.Await(put, "a schedule").Code);
     }
 

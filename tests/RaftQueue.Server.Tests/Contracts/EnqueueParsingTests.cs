@@ -28,7 +28,10 @@ public sealed class EnqueueParsingTests
         Assert.Equal("mail", job.Type);
         Assert.Equal(7, job.Priority);
         Assert.Equal(DateTimeOffset.Parse("2026-01-31T12:00:00.500Z").ToUnixTimeMilliseconds(), job.RunAtMs);
-        Assert.Equal(("k", UniqueUntil.Window, 60_000L, ConflictChoice.Replace), (job.UniqueKey, job.Until, job.WindowMs, job.OnConflict));
+        Assert.Equal(
+            ("k", UniqueUntil.Window, 60_000L, ConflictChoice.Replace),
+            (job.UniqueKey, job.Until, job.WindowMs, job.OnConflict)
+        );
         Assert.Equal(3, job.MaxAttempts);
         Assert.Equal(new RetryPolicy(BackoffKind.Linear, 10, 20, 500_000), job.Retry);
         Assert.Equal((5L, 6L, 7L), (job.ExpireAfterMs!.Value, job.KeepMs!.Value, job.KeepDeadMs!.Value));
@@ -38,7 +41,9 @@ public sealed class EnqueueParsingTests
 
     [Theory]
     [InlineData("{}")]
-    [InlineData("""{"payloadBase64":null,"type":null,"priority":null,"delayMs":null,"runAt":null,"unique":null,"tags":null,"headers":null}""")]
+    [InlineData(
+        """{"payloadBase64":null,"type":null,"priority":null,"delayMs":null,"runAt":null,"unique":null,"tags":null,"headers":null}"""
+    )]
     [InlineData("""{"maxAttempts":null,"retry":null,"expireAfterMs":null,"keepMs":null,"keepDeadMs":null,"contentType":null}""")]
     public void AbsentAndNullFieldsAreUnset(string json)
     {
@@ -96,50 +101,119 @@ public sealed class EnqueueParsingTests
                 data.Add($"{{\"{name}\":{TooLong}}}", $"/{name}");
             foreach (string name in new[] { "type", "runAt", "payloadBase64", "contentType" })
             {
-                foreach (string value in new[] { "1", "false", "[]", "{}" }) data.Add($"{{\"{name}\":{value}}}", $"/{name}");
+                foreach (string value in new[] { "1", "false", "[]", "{}" })
+                    data.Add($"{{\"{name}\":{value}}}", $"/{name}");
             }
 
             Add(data, "/priority", """{"priority":10}""");
             Add(data, "/maxAttempts", """{"maxAttempts":0}""", """{"maxAttempts":1000001}""");
             Add(data, "/expireAfterMs", """{"expireAfterMs":0}""");
-            Add(data, "/runAt", """{"runAt":"tomorrow"}""", """{"runAt":"2026-01-31"}""", """{"runAt":"2026-02-30T00:00:00Z"}""",
-                """{"runAt":"2026-01-31T00:00:00"}""", """{"runAt":"10000-01-01T00:00:00Z"}""", """{"delayMs":1,"runAt":"2026-01-31T00:00:00Z"}""");
-            Add(data, "/type", """{"type":""}""", $$"""{"type":"{{new string('a', 129)}}"}""", $$"""{"type":"{{new string('ä', 129)}}"}""");
-            Add(data, "/payloadBase64", """{"payloadBase64":"a"}""", """{"payloadBase64":"!!!!"}""", """{"payloadBase64":"YQ"}""");
+            Add(
+                data,
+                "/runAt",
+                """{"runAt":"tomorrow"}""",
+                """{"runAt":"2026-01-31"}""",
+                """{"runAt":"2026-02-30T00:00:00Z"}""",
+                """{"runAt":"2026-01-31T00:00:00"}""",
+                """{"runAt":"10000-01-01T00:00:00Z"}""",
+                """{"delayMs":1,"runAt":"2026-01-31T00:00:00Z"}"""
+            );
+            Add(
+                data,
+                "/type",
+                """{"type":""}""",
+                $$"""{"type":"{{new string('a', 129)}}"}""",
+                $$"""{"type":"{{new string('ä', 129)}}"}"""
+            );
+            Add(
+                data,
+                "/payloadBase64",
+                """{"payloadBase64":"a"}""",
+                """{"payloadBase64":"!!!!"}""",
+                """{"payloadBase64":"YQ"}"""
+            );
             Add(data, "/payload", """{"payload":1,"payloadBase64":"YQ=="}""");
             Add(data, "/payloadBytes", """{"payloadBytes":"YQ=="}""");
-            Add(data, "/contentType", """{"payload":1,"contentType":"text/plain"}""", """{"contentType":"text/plain"}""",
-                $$"""{"payloadBase64":"","contentType":"{{new string('a', 257)}}"}""");
+            Add(
+                data,
+                "/contentType",
+                """{"payload":1,"contentType":"text/plain"}""",
+                """{"contentType":"text/plain"}""",
+                $$"""{"payloadBase64":"","contentType":"{{new string('a', 257)}}"}"""
+            );
             Add(data, "/unique", """{"unique":"k"}""", """{"unique":["k"]}""");
-            Add(data, "/unique/key", """{"unique":{}}""", """{"unique":{"key":1}}""", """{"unique":{"key":""}}""",
-                $$$"""{"unique":{"key":"{{{new string('a', 257)}}}"}}""", """{"unique":{"key":"a","key":"b"}}""");
+            Add(
+                data,
+                "/unique/key",
+                """{"unique":{}}""",
+                """{"unique":{"key":1}}""",
+                """{"unique":{"key":""}}""",
+                $$$"""{"unique":{"key":"{{{new string('a', 257)}}}"}}""",
+                """{"unique":{"key":"a","key":"b"}}"""
+            );
             Add(data, "/unique/until", """{"unique":{"key":"k","until":"ever"}}""", """{"unique":{"key":"k","until":1}}""");
             Add(data, "/unique/onConflict", """{"unique":{"key":"k","onConflict":"drop"}}""");
-            Add(data, "/unique/windowMs", """{"unique":{"key":"k","until":"window"}}""", """{"unique":{"key":"k","windowMs":5}}""",
-                """{"unique":{"key":"k","until":"window","windowMs":0}}""");
+            Add(
+                data,
+                "/unique/windowMs",
+                """{"unique":{"key":"k","until":"window"}}""",
+                """{"unique":{"key":"k","windowMs":5}}""",
+                """{"unique":{"key":"k","until":"window","windowMs":0}}"""
+            );
             Add(data, "/unique/other", """{"unique":{"key":"k","other":1}}""");
             Add(data, "/retry", """{"retry":5}""");
             Add(data, "/retry/backoff", """{"retry":{"backoff":"none"}}""");
             Add(data, "/retry/baseMs", """{"retry":{"baseMs":-1}}""");
             Add(data, "/retry/maxMs", """{"retry":{"maxMs":"1"}}""");
-            Add(data, "/retry/jitter", """{"retry":{"jitter":-0.1}}""", """{"retry":{"jitter":11}}""", """{"retry":{"jitter":"a"}}""");
+            Add(
+                data,
+                "/retry/jitter",
+                """{"retry":{"jitter":-0.1}}""",
+                """{"retry":{"jitter":11}}""",
+                """{"retry":{"jitter":"a"}}"""
+            );
             Add(data, "/retry/x~1y~0", """{"retry":{"x/y~":1}}""");
             Add(data, "/tags", """{"tags":"a"}""", $$"""{"tags":[{{string.Join(',', Enumerable.Repeat("\"t\"", 101))}}]}""");
-            Add(data, "/tags/1", """{"tags":["a",2]}""", """{"tags":["a",""]}""", $$"""{"tags":["a","{{new string('t', 65)}}"]}""",
-                """{"tags":["a",null]}""", """{"tags":["a",["b"]]}""");
+            Add(
+                data,
+                "/tags/1",
+                """{"tags":["a",2]}""",
+                """{"tags":["a",""]}""",
+                $$"""{"tags":["a","{{new string('t', 65)}}"]}""",
+                """{"tags":["a",null]}""",
+                """{"tags":["a",["b"]]}"""
+            );
             Add(data, "/group", """{"group":""}""", """{"group":5}""", $$"""{"group":"{{new string('g', 257)}}"}""");
-            Add(data, "/headers", """{"headers":[]}""",
+            Add(
+                data,
+                "/headers",
+                """{"headers":[]}""",
                 "{\"headers\":{" + string.Join(',', Enumerable.Range(0, 33).Select(i => $"\"h{i}\":\"\"")) + "}}",
-                $$$"""{"headers":{"a":"{{{new string('v', 4096)}}}"}}""");
+                $$$"""{"headers":{"a":"{{{new string('v', 4096)}}}"}}"""
+            );
             Add(data, "/headers/a", """{"headers":{"a":1}}""", """{"headers":{"a":null}}""", """{"headers":{"a":"1","a":"2"}}""");
             Add(data, "/headers/", """{"headers":{"":"1"}}""");
-            Add(data, "/dependsOn", """{"dependsOn":"x"}""", $$"""{"dependsOn":[{{string.Join(',', Enumerable.Repeat($"\"{AnId}\"", 10_001))}}]}""");
+            Add(
+                data,
+                "/dependsOn",
+                """{"dependsOn":"x"}""",
+                $$"""{"dependsOn":[{{string.Join(',', Enumerable.Repeat($"\"{AnId}\"", 10_001))}}]}"""
+            );
             Add(data, "/dependsOn/0", """{"dependsOn":[1]}""", """{"dependsOn":[null]}""", """{"ref":"a","dependsOn":["#a"]}""");
             Add(data, "/onDependencyFailure", """{"onDependencyFailure":"wait"}""");
             Add(data, "/ref", """{"ref":1}""", """{"ref":""}""");
             Add(data, "/jobs/1/ref", """{"jobs":[{"ref":"a"},{"ref":"a"}]}""");
-            Add(data, "/jobs/0/dependsOn/0", """{"jobs":[{"dependsOn":["#a"]},{"ref":"a"}]}""", """{"jobs":[{"ref":"a","dependsOn":["#a"]}]}""");
-            Add(data, "/jobs/1/dependsOn", $$"""{"jobs":[{"dependsOn":["{{AnId}}"]},{"dependsOn":[{{string.Join(',', Enumerable.Repeat($"\"{AnId}\"", 10_000))}}]}]}""");
+            Add(
+                data,
+                "/jobs/0/dependsOn/0",
+                """{"jobs":[{"dependsOn":["#a"]},{"ref":"a"}]}""",
+                """{"jobs":[{"ref":"a","dependsOn":["#a"]}]}"""
+            );
+            Add(
+                data,
+                "/jobs/1/dependsOn",
+                $$"""{"jobs":[{"dependsOn":["{{AnId}}"]},{"dependsOn":[{{string.Join(',', Enumerable.Repeat($"\"{AnId}\"", 10_000))}}]}]}"""
+            );
             Add(data, "/delay", """{"delay":1}""");
             Add(data, "/priority", """{"priority":1,"priority":1}""");
             Add(data, "/payload", """{"payload":1,"payload":1}""");
@@ -173,9 +247,24 @@ public sealed class EnqueueParsingTests
             """;
         Assert.Null(Parsing.Enqueue(json, out RequestScratch scratch));
         var earlier = new Dependency { EarlierJob = 0 };
-        var other = new Dependency { Sequence = Some.Sequence, Slot = Some.Slot, Shard = Some.Shard.Value };
+        var other = new Dependency
+        {
+            Sequence = Some.Sequence,
+            Slot = Some.Slot,
+            Shard = Some.Shard.Value,
+        };
         List<ParsedJob> jobs = Parsing.Jobs(scratch);
-        Assert.Equal([[], [], [earlier, other], [new Dependency { EarlierJob = 2 }], [earlier], []], jobs.Select(job => job.DependsOn));
+        Assert.Equal(
+            [
+                [],
+                [],
+                [earlier, other],
+                [new Dependency { EarlierJob = 2 }],
+                [earlier],
+                [],
+            ],
+            jobs.Select(job => job.DependsOn)
+        );
         Assert.Equal([false, false, false, true, true, false], jobs.Select(job => job.RunsAfterFailure));
     }
 
@@ -198,7 +287,8 @@ public sealed class EnqueueParsingTests
         Problem? problem = Parsing.Enqueue("""{"jobs":[{"priority":-1,"x":1},{},{"type":5,"tags":[1,""]}]}""", out _);
         Assert.Equal(
             ["/jobs/0/priority", "/jobs/0/x", "/jobs/2/type", "/jobs/2/tags/0", "/jobs/2/tags/1"],
-            problem!.Errors.Select(error => error.Pointer));
+            problem!.Errors.Select(error => error.Pointer)
+        );
     }
 
     [Theory]
@@ -238,6 +328,7 @@ public sealed class EnqueueParsingTests
 
     private static void Add(TheoryData<string, string> data, string pointer, params string[] bodies)
     {
-        foreach (string body in bodies) data.Add(body, pointer);
+        foreach (string body in bodies)
+            data.Add(body, pointer);
     }
 }

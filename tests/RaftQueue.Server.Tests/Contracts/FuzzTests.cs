@@ -1,6 +1,6 @@
+using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
-using RaftQueue.Jobs;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Tests.Support;
 
@@ -16,20 +16,38 @@ public sealed class FuzzTests
 
     private static readonly byte[][] JsonSeeds =
     [
-        Encoding.UTF8.GetBytes("""{"payload":{"a":[1,"\ud83d\ude00"]},"type":"t","priority":1,"unique":{"key":"k","until":"window","windowMs":5}}"""),
-        Encoding.UTF8.GetBytes("""{"jobs":[{"payloadBase64":"YWJj","contentType":"x"},{"tags":["a","b"],"headers":{"h":"v"},"retry":{"jitter":0.5}}]}"""),
+        Encoding.UTF8.GetBytes(
+            """{"payload":{"a":[1,"\ud83d\ude00"]},"type":"t","priority":1,"unique":{"key":"k","until":"window","windowMs":5}}"""
+        ),
+        Encoding.UTF8.GetBytes(
+            """{"jobs":[{"payloadBase64":"YWJj","contentType":"x"},{"tags":["a","b"],"headers":{"h":"v"},"retry":{"jitter":0.5}}]}"""
+        ),
         Encoding.UTF8.GetBytes("""{"queues":["a","b"],"maxJobs":3,"leaseMs":1000,"worker":"w","pullAheadMs":1}"""),
         Encoding.UTF8.GetBytes("""{"extends":[{"token":"t","leaseMs":1000,"progress":{"p":1}}]}"""),
         Encoding.UTF8.GetBytes("""{"reschedules":[{"token":"t","runAt":"2026-01-31T00:00:00Z","payload":[1],"priority":2}]}"""),
-        Encoding.UTF8.GetBytes("""{"filter":{"queue":"q","state":["dead"],"tag":["a","b"],"createdAfter":"2026-01-31T00:00:00Z"},"action":"retry"}"""),
+        Encoding.UTF8.GetBytes(
+            """{"filter":{"queue":"q","state":["dead"],"tag":["a","b"],"createdAfter":"2026-01-31T00:00:00Z"},"action":"retry"}"""
+        ),
         Encoding.UTF8.GetBytes("""{"payload":{"a":1.0},"priority":2,"delayMs":5,"tags":["a"]}"""),
         Encoding.UTF8.GetBytes("""{"defaults":{"retry":{"backoff":"fixed"},"tags":["a"]},"uniqueBy":["/a"],"keepFinished":1}"""),
     ];
 
     private static readonly byte[][] PackSeeds =
     [
-        Pack.Map(("payload", Pack.Text("{\"a\":1}")), ("tags", Pack.Array(Pack.Text("a"))), ("retry", Pack.Map(("jitter", Pack.Double(0.5))))),
-        Pack.Map(("jobs", Pack.Array(Pack.Map(("payloadBytes", Pack.Binary([1, 2, 3]))), Pack.Map(("headers", Pack.Map(("h", Pack.Text("v")))))))),
+        Pack.Map(
+            ("payload", Pack.Text("{\"a\":1}")),
+            ("tags", Pack.Array(Pack.Text("a"))),
+            ("retry", Pack.Map(("jitter", Pack.Double(0.5))))
+        ),
+        Pack.Map(
+            (
+                "jobs",
+                Pack.Array(
+                    Pack.Map(("payloadBytes", Pack.Binary([1, 2, 3]))),
+                    Pack.Map(("headers", Pack.Map(("h", Pack.Text("v")))))
+                )
+            )
+        ),
         Pack.Map(("queues", Pack.Array(Pack.Text("a"))), ("maxJobs", Pack.Integer(5))),
         Pack.Map(("acks", Pack.Array(Pack.Map(("token", Pack.Text("t")), ("result", Pack.Text("[1]")))))),
     ];
@@ -48,13 +66,18 @@ public sealed class FuzzTests
             byte[] body = Mutate(random, seeds);
             try
             {
-                if (Parsing.Enqueue(body, format, out RequestScratch scratch) is null) Assert.NotEmpty(Parsing.Jobs(scratch));
+                if (Parsing.Enqueue(body, format, out RequestScratch scratch) is null)
+                    Assert.NotEmpty(Parsing.Jobs(scratch));
                 Parsing.Lease(body, format);
-                foreach (CommandType verb in TokensRequest.Verbs) Parsing.Tokens(body, format, verb);
-                if (format != BodyFormat.Json) continue;
+                foreach (CommandType verb in TokensRequest.Verbs)
+                    Parsing.Tokens(body, format, verb);
+                if (format != BodyFormat.Json)
+                    continue;
                 Parsing.Settings(body, out _);
-                if (Parsing.Change(body, out RequestScratch change) is null) Assert.True(ChangeCommand.TryRead(change.Command.WrittenSpan, out _));
-                if (Parsing.Bulk(body, out RequestScratch bulk) is null) Assert.True(BulkCommand.TryRead(bulk.Command.WrittenSpan, out _));
+                if (Parsing.Change(body, out RequestScratch change) is null)
+                    Assert.True(ChangeCommand.TryRead(change.Command.WrittenSpan, out _));
+                if (Parsing.Bulk(body, out RequestScratch bulk) is null)
+                    Assert.True(BulkCommand.TryRead(bulk.Command.WrittenSpan, out _));
             }
             catch (Exception exception)
             {

@@ -41,7 +41,10 @@ public sealed class OtherBodyTests
     [InlineData("""{"queues":["a"],"wait":1}""", "/wait")]
     [InlineData("""{"queues":["a"],"finish":[]}""", "/finish")]
     [InlineData("""{"queues":["a"],"finish":{"releases":[]}}""", "/finish/releases")]
-    [InlineData("""{"queues":["a"],"finish":{"acks":[{"token":"t"}],"nacks":[{"token":"t"},{"tokens":"t","token":"t"}]}}""", "/finish/nacks/1/tokens")]
+    [InlineData(
+        """{"queues":["a"],"finish":{"acks":[{"token":"t"}],"nacks":[{"token":"t"},{"tokens":"t","token":"t"}]}}""",
+        "/finish/nacks/1/tokens"
+    )]
     [InlineData("""{"queues":["a"],"waitMs":1,"waitMs":1}""", "/waitMs")]
     public void ALeaseRequestErrorPointsToTheInvalidField(string json, string pointer)
     {
@@ -68,7 +71,11 @@ public sealed class OtherBodyTests
     [InlineData(CommandType.Extend, """{"extends":[{"token":"t","leaseMs":"1"}]}""", "/extends/0/leaseMs")]
     [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/releases/0/delayMs")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/reschedules/0/delayMs")]
-    [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""", "/reschedules/0/payloadBase64")]
+    [InlineData(
+        CommandType.Reschedule,
+        """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""",
+        "/reschedules/0/payloadBase64"
+    )]
     public void AMalformedItemRejectsTheWholeRequest(CommandType verb, string json, string pointer)
     {
         Problem? problem = Parsing.Tokens(Encoding.UTF8.GetBytes(json), BodyFormat.Json, verb);
@@ -80,7 +87,10 @@ public sealed class OtherBodyTests
     [InlineData(CommandType.Extend, """{"extends":[{"token":"t","leaseMs":99},{"token":"u","leaseMs":100}]}""")]
     [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":9223372036854775807},{"token":"u"}]}""")]
     [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","runAt":"soon"},{"token":"u","delayMs":0}]}""")]
-    [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","delayMs":1,"priority":10},{"token":"u","delayMs":0}]}""")]
+    [InlineData(
+        CommandType.Reschedule,
+        """{"reschedules":[{"token":"t","delayMs":1,"priority":10},{"token":"u","delayMs":0}]}"""
+    )]
     public void AnOutOfRangeValueRejectsOnlyItsOwnToken(CommandType verb, string json)
     {
         using var scratch = new RequestScratch();
@@ -117,7 +127,11 @@ public sealed class OtherBodyTests
     public void AnOversizedResultRejectsOnlyItsOwnToken()
     {
         using var scratch = new RequestScratch();
-        scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{{\"token\":\"a\",\"result\":\"{new string('x', 1 << 20)}\"}},{{\"token\":\"b\"}}]}}"));
+        scratch.Body.Write(
+            Encoding.UTF8.GetBytes(
+                $"{{\"acks\":[{{\"token\":\"a\",\"result\":\"{new string('x', 1 << 20)}\"}},{{\"token\":\"b\"}}]}}"
+            )
+        );
         using var request = new TokensRequest(new RequestLimits(), scratch, CommandType.Ack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal(ProblemCode.PayloadTooLarge, request.Items[0].Refusal!.Code);
@@ -192,7 +206,11 @@ public sealed class OtherBodyTests
         JobFilter filter = command.Filter;
         Assert.Equal((1 << (int)JobState.Dead) | (1 << (int)JobState.Cancelled), filter.States);
         Assert.Equal((1000L, 2000L), (filter.CreatedAfterMs, filter.CreatedBeforeMs));
-        Assert.Equal("q t k", $"{Encoding.UTF8.GetString(filter.Queue)} {Encoding.UTF8.GetString(filter.Type)} {Encoding.UTF8.GetString(filter.UniqueKey)}");
+        Assert.Equal(
+            "q t k",
+            $"{Encoding.UTF8.GetString(filter.Queue)} {Encoding.UTF8.GetString(filter.Type)} "
+                + $"{Encoding.UTF8.GetString(filter.UniqueKey)}"
+        );
         Assert.Equal([0x91, 0xa1, (byte)'a'], filter.Tags.ToArray());
     }
 
@@ -207,7 +225,10 @@ public sealed class OtherBodyTests
         Assert.True(PutQueueCommand.TryRead(scratch.Command.WrittenSpan, out PutQueueCommand command));
         Assert.True(QueueSettings.TryParse(command.Settings, out QueueSettings settings));
         Assert.Equal(new RetryPolicy(BackoffKind.Fixed, 6, 7, 500_000), settings.Defaults.Retry);
-        Assert.Equal((3, 4L, 5, 1000L), (settings.Defaults.Priority, settings.Defaults.DelayMs, settings.Defaults.MaxAttempts, settings.Defaults.LeaseMs));
+        Assert.Equal(
+            (3, 4L, 5, 1000L),
+            (settings.Defaults.Priority, settings.Defaults.DelayMs, settings.Defaults.MaxAttempts, settings.Defaults.LeaseMs)
+        );
         Assert.Equal(["/a", "/b~1c", ""], settings.UniqueBy.Select(Encoding.UTF8.GetString));
         Assert.Equal(11, settings.KeepFinished);
     }

@@ -26,7 +26,9 @@ public sealed class ProblemTests
             504 outcome_unknown
             """;
         IEnumerable<ProblemCode> codes = typeof(ProblemCode).GetFields().Select(field => (ProblemCode)field.GetValue(null)!);
-        IEnumerable<string> lines = codes.GroupBy(code => code.Status).OrderBy(group => group.Key)
+        IEnumerable<string> lines = codes
+            .GroupBy(code => code.Status)
+            .OrderBy(group => group.Key)
             .Select(group => $"{group.Key} {string.Join(' ', group.Select(code => code.Text).Order(StringComparer.Ordinal))}");
         Assert.Equal(Promised.ReplaceLineEndings("\n"), string.Join('\n', lines));
     }
@@ -34,18 +36,25 @@ public sealed class ProblemTests
     [Fact]
     public void AProblemIsWrittenWithAllItsFields()
     {
-        byte[] reply = ProblemReplies.Write(new Problem(ProblemCode.UniqueConflict, "held")
-        {
-            RetryAfterMs = 5,
-            JobId = "j",
-            Errors = [new RequestError("/a~1b", "x", "k")],
-        });
-        Assert.True(JsonNode.DeepEquals(
-            JsonNode.Parse("""
-                {"type":"urn:raftqueue:problem:unique_conflict","title":"The unique key is held by another job","status":409,"detail":"held",
-                 "code":"unique_conflict","retryAfterMs":5,"jobId":"j","errors":[{"pointer":"/a~1b","detail":"x","jobId":"k"}]}
-                """),
-            JsonNode.Parse(reply)));
+        byte[] reply = ProblemReplies.Write(
+            new Problem(ProblemCode.UniqueConflict, "held")
+            {
+                RetryAfterMs = 5,
+                JobId = "j",
+                Errors = [new RequestError("/a~1b", "x", "k")],
+            }
+        );
+        Assert.True(
+            JsonNode.DeepEquals(
+                JsonNode.Parse(
+                    """
+                    {"type":"urn:raftqueue:problem:unique_conflict","title":"The unique key is held by another job","status":409,"detail":"held",
+                     "code":"unique_conflict","retryAfterMs":5,"jobId":"j","errors":[{"pointer":"/a~1b","detail":"x","jobId":"k"}]}
+                    """
+                ),
+                JsonNode.Parse(reply)
+            )
+        );
     }
 
     [Theory]

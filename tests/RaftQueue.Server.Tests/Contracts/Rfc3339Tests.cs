@@ -43,12 +43,16 @@ public sealed class Rfc3339Tests
     public void InvalidTimestampsAreRejected(string text) => Assert.False(Rfc3339.TryParse(Encoding.UTF8.GetBytes(text), out _));
 
     [Fact]
-    public void FormattedTimestampsRoundTrip() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), number =>
-    {
-        long unixMs = number * 118_000L;
-        byte[] text = new byte[Rfc3339.Length];
-        Rfc3339.Format(unixMs, text);
-        string expected = DateTimeOffset.FromUnixTimeMilliseconds(unixMs).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
-        return Rfc3339.TryParse(text, out long back) && back == unixMs && Encoding.ASCII.GetString(text) == expected;
-    }).Check(Config.QuickThrowOnFailure);
+    public void FormattedTimestampsRoundTrip() =>
+        Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), number =>
+            {
+                long unixMs = number * 118_000L;
+                byte[] text = new byte[Rfc3339.Length];
+                Rfc3339.Format(unixMs, text);
+                string expected = DateTimeOffset
+                    .FromUnixTimeMilliseconds(unixMs)
+                    .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+                return Rfc3339.TryParse(text, out long back) && back == unixMs && Encoding.ASCII.GetString(text) == expected;
+            })
+            .Check(Config.QuickThrowOnFailure);
 }

@@ -67,17 +67,29 @@ public sealed class OutcomesTests
         Assert.Equal("ok,invalid,lease_lost", Statuses(ok, Decided(Second, ResultCode.IdempotencyConflict, Pack.Nil)));
         Assert.Equal("ok,not_applied,lease_lost", Statuses(ok, Decided(Second, ResultCode.IdempotencyFull, Pack.Nil)));
         Assert.Equal(
-            "unknown,not_applied,unknown", Statuses(CommandOutcome.Unknown(First), CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader)));
+            "unknown,not_applied,unknown",
+            Statuses(CommandOutcome.Unknown(First), CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader))
+        );
     }
 
     [Fact]
     public void AnErrorSharedByAllTokensFailsTheRequest()
     {
-        Assert.Equal("503 no_leader", Statuses(
-            CommandOutcome.NotApplied(First, NotAppliedReason.NoLeader), CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader)));
+        Assert.Equal(
+            "503 no_leader",
+            Statuses(
+                CommandOutcome.NotApplied(First, NotAppliedReason.NoLeader),
+                CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader)
+            )
+        );
         Assert.Equal("504 outcome_unknown", Statuses(CommandOutcome.Unknown(First), CommandOutcome.Unknown(Second)));
-        Assert.Equal("409 idempotency_conflict", Statuses(
-            Decided(First, ResultCode.IdempotencyConflict, Pack.Nil), Decided(Second, ResultCode.IdempotencyConflict, Pack.Nil)));
+        Assert.Equal(
+            "409 idempotency_conflict",
+            Statuses(
+                Decided(First, ResultCode.IdempotencyConflict, Pack.Nil),
+                Decided(Second, ResultCode.IdempotencyConflict, Pack.Nil)
+            )
+        );
     }
 
     [Fact]
@@ -111,14 +123,19 @@ public sealed class OutcomesTests
     private static string Statuses(params CommandOutcome[] outcomes)
     {
         using var scratch = new RequestScratch();
-        string acks = string.Join(',', new[] { First, Second, First }
-            .Select((shard, i) => $"{{\"token\":\"{new LeaseToken(new JobId((ulong)i, shard, 1), 1)}\"}}"));
+        string acks = string.Join(
+            ',',
+            new[] { First, Second, First }.Select(
+                (shard, i) => $"{{\"token\":\"{new LeaseToken(new JobId((ulong)i, shard, 1), 1)}\"}}"
+            )
+        );
         scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{acks}]}}"));
         using var request = new TokensRequest(new RequestLimits(), scratch, CommandType.Ack, 2, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal([First, Second], request.Batch.Commands().Select(command => command.Shard));
         var results = new TokenResults(request.Batch, outcomes);
-        if (Outcomes.Refused(results) is { } whole) return $"{whole.Code.Status} {whole.Code.Text}";
+        if (Outcomes.Refused(results) is { } whole)
+            return $"{whole.Code.Status} {whole.Code.Text}";
         using var reply = new ReplyWriter();
         reply.Start(BodyFormat.Json);
         reply.BeginObject();
@@ -129,6 +146,11 @@ public sealed class OutcomesTests
         return string.Join(',', rows.Select(row => row!["status"]!.GetValue<string>()));
     }
 
-    private static CommandOutcome Decided(ShardId shard, ResultCode code, byte[] body) => CommandOutcome.Applied(
-        shard, new LogIndex(7), code, Pack.Array(Pack.Integer((int)code), Pack.Bool(false), Pack.Integer(7), body));
+    private static CommandOutcome Decided(ShardId shard, ResultCode code, byte[] body) =>
+        CommandOutcome.Applied(
+            shard,
+            new LogIndex(7),
+            code,
+            Pack.Array(Pack.Integer((int)code), Pack.Bool(false), Pack.Integer(7), body)
+        );
 }

@@ -16,8 +16,10 @@ public sealed class CertificateTests : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using X509Certificate2 certificate = new CertificateRequest("CN=node1", key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        using X509Certificate2 certificate = new CertificateRequest("CN=node1", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow,
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
         File.WriteAllText(FileOf("node.pem"), certificate.ExportCertificatePem());
         File.WriteAllText(FileOf("other.key"), other.ExportPkcs8PrivateKeyPem());
         File.WriteAllBytes(FileOf("node.pfx"), certificate.Export(X509ContentType.Pfx, "right"));
@@ -38,10 +40,12 @@ public sealed class CertificateTests : IDisposable
     [InlineData("Kestrel:Password is not a setting", "Kestrel:Password=wr0ng")]
     public async Task ACertificateErrorIsReportedInOneLine(string expected, params string[] settings)
     {
-        var node = new TestNode(new(settings.Select(setting => setting.Split('=')).Select(parts => KeyValuePair.Create(parts[0], Value(parts[1]))))
-        {
-            ["RaftQueue:Http"] = "https://127.0.0.1:0",
-        });
+        var node = new TestNode(
+            new(settings.Select(setting => setting.Split('=')).Select(parts => KeyValuePair.Create(parts[0], Value(parts[1]))))
+            {
+                ["RaftQueue:Http"] = "https://127.0.0.1:0",
+            }
+        );
         Exception? exception = await Record.ExceptionAsync(node.InitializeAsync);
         await node.DisposeAsync();
         string message = Assert.IsType<SettingsException>(exception).Message;
@@ -50,7 +54,8 @@ public sealed class CertificateTests : IDisposable
         Assert.DoesNotContain("wr0ng", message, StringComparison.Ordinal);
     }
 
-    private string? Value(string text) => text.Contains(".p", StringComparison.Ordinal) || text.EndsWith(".key", StringComparison.Ordinal) ? FileOf(text) : text;
+    private string? Value(string text) =>
+        text.Contains(".p", StringComparison.Ordinal) || text.EndsWith(".key", StringComparison.Ordinal) ? FileOf(text) : text;
 
     private string FileOf(string name) => Path.Combine(_directory, name);
 }

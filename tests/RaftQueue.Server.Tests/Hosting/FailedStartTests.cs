@@ -19,11 +19,9 @@ public sealed class FailedStartTests : IDisposable
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         string port = ((IPEndPoint)taken.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
-        var refused = new TestNode(new Dictionary<string, string?>
-        {
-            ["RaftQueue:DataDirectory"] = _directory,
-            [setting] = $"{scheme}127.0.0.1:{port}",
-        });
+        var refused = new TestNode(
+            new Dictionary<string, string?> { ["RaftQueue:DataDirectory"] = _directory, [setting] = $"{scheme}127.0.0.1:{port}" }
+        );
         Exception? exception = await Record.ExceptionAsync(refused.InitializeAsync);
         Assert.True(exception is NodeStartException or IOException, exception?.ToString());
         await refused.DisposeAsync();

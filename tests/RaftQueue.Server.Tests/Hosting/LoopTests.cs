@@ -18,7 +18,8 @@ public sealed class LoopTests
         var body = new Body(() =>
         {
             taken = Math.Max(taken, Volatile.Read(ref posted));
-            if (taken == Items) done.Set();
+            if (taken == Items)
+                done.Set();
             return ILoopBody.Never;
         });
         ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", body);
@@ -43,8 +44,10 @@ public sealed class LoopTests
         var body = new Body(() =>
         {
             long now = clock.MonotonicMicroseconds;
-            if (now < due) early++;
-            if (++runs == 20) done.Set();
+            if (now < due)
+                early++;
+            if (++runs == 20)
+                done.Set();
             return due = now + 2_000;
         });
         ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", body);
@@ -62,8 +65,9 @@ public sealed class LoopTests
     {
         var bug = new InvalidOperationException("bug");
         var reported = new TaskCompletionSource<(string, Exception)>();
-        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (name, exception) => reported.SetResult((name, exception)))
-            .Start("broken", new Body(() => throw bug));
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (name, exception) =>
+            reported.SetResult((name, exception))
+        ).Start("broken", new Body(() => throw bug));
         Assert.Equal(("broken", bug), await reported.Task.WaitAsync(WaitTimeout));
         loop.Wake();
         loop.Stop();
@@ -72,14 +76,21 @@ public sealed class LoopTests
     [Fact]
     public void CallersThatRunALoopTakeTurnsAndLoseNothing()
     {
-        const int Callers = 3, Items = 50_000;
+        const int Callers = 3,
+            Items = 50_000;
         using var done = new ManualResetEventSlim();
-        int posted = 0, inside = 0, overlaps = 0, byCallers = 0;
+        int posted = 0,
+            inside = 0,
+            overlaps = 0,
+            byCallers = 0;
         var body = new Body(() =>
         {
-            if (Interlocked.Increment(ref inside) > 1) Interlocked.Increment(ref overlaps);
-            if (Thread.CurrentThread.Name != "test") byCallers++;
-            if (Volatile.Read(ref posted) == Callers * Items) done.Set();
+            if (Interlocked.Increment(ref inside) > 1)
+                Interlocked.Increment(ref overlaps);
+            if (Thread.CurrentThread.Name != "test")
+                byCallers++;
+            if (Volatile.Read(ref posted) == Callers * Items)
+                done.Set();
             Thread.SpinWait(10);
             Interlocked.Decrement(ref inside);
             return ILoopBody.Never;
@@ -106,13 +117,18 @@ public sealed class LoopTests
         var clock = new SystemClock();
         using var again = new ManualResetEventSlim();
         bool hasAsked = false;
-        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", new Body(() =>
-        {
-            if (hasAsked) again.Set();
-            if (hasAsked || Thread.CurrentThread.Name == "test") return ILoopBody.Never;
-            hasAsked = true;
-            return clock.MonotonicMicroseconds + 2_000;
-        }));
+        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start(
+            "test",
+            new Body(() =>
+            {
+                if (hasAsked)
+                    again.Set();
+                if (hasAsked || Thread.CurrentThread.Name == "test")
+                    return ILoopBody.Never;
+                hasAsked = true;
+                return clock.MonotonicMicroseconds + 2_000;
+            })
+        );
         RunHereUntil(loop, () => hasAsked);
         Assert.True(again.Wait(WaitTimeout));
         loop.Stop();
@@ -129,11 +145,15 @@ public sealed class LoopTests
             reported.Add(name);
             loop.Stop();
         });
-        loop = host.Start("test", new Body(() =>
-        {
-            if (reported.Count > 0) turnsAfter++;
-            return Thread.CurrentThread.Name == "test" ? ILoopBody.Never : throw new InvalidOperationException("bug");
-        }));
+        loop = host.Start(
+            "test",
+            new Body(() =>
+            {
+                if (reported.Count > 0)
+                    turnsAfter++;
+                return Thread.CurrentThread.Name == "test" ? ILoopBody.Never : throw new InvalidOperationException("bug");
+            })
+        );
         RunHereUntil(loop, () => reported.Count > 0);
         loop.RunInline();
         loop.Wake();
@@ -147,14 +167,23 @@ public sealed class LoopTests
     {
         using var inside = new ManualResetEventSlim();
         using var leave = new ManualResetEventSlim();
-        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start("test", new Body(() =>
-        {
-            if (Thread.CurrentThread.Name == "test") return ILoopBody.Never;
-            inside.Set();
-            leave.Wait(WaitTimeout);
-            return ILoopBody.Never;
-        }));
-        Task caller = Task.Factory.StartNew(() => RunHereUntil(loop, () => inside.IsSet), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        ILoopHandle loop = new ThreadLoopHost(new SystemClock(), (_, _) => { }).Start(
+            "test",
+            new Body(() =>
+            {
+                if (Thread.CurrentThread.Name == "test")
+                    return ILoopBody.Never;
+                inside.Set();
+                leave.Wait(WaitTimeout);
+                return ILoopBody.Never;
+            })
+        );
+        Task caller = Task.Factory.StartNew(
+            () => RunHereUntil(loop, () => inside.IsSet),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         Assert.True(inside.Wait(WaitTimeout));
         Task stopping = Task.Run(loop.Stop);
         await Task.Delay(100);
@@ -169,11 +198,14 @@ public sealed class LoopTests
         var clock = new SystemClock();
         long inAMinute = clock.MonotonicMicroseconds + 60_000_000;
         using var turns = new SemaphoreSlim(0);
-        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start("test", new Body(() =>
-        {
-            turns.Release();
-            return inAMinute;
-        }));
+        ILoopHandle loop = new ThreadLoopHost(clock, (_, _) => { }).Start(
+            "test",
+            new Body(() =>
+            {
+                turns.Release();
+                return inAMinute;
+            })
+        );
         Assert.True(await turns.WaitAsync(WaitTimeout));
 
         // A call that races with the end of an iteration wakes the loop anyway, so repeat until the loop stays asleep.
@@ -187,17 +219,21 @@ public sealed class LoopTests
     }
 
     /// <summary>
-    /// Calls <c>RunInline</c> until the condition holds. A call made while the loop's own thread is running an iteration only wakes
-    /// that thread.
+    /// Calls <c>RunInline</c> until the condition holds. A call made while the loop's own thread is running an iteration only
+    /// wakes that thread.
     /// </summary>
-    private static void RunHereUntil(ILoopHandle loop, Func<bool> condition) => Assert.True(SpinWait.SpinUntil(
-        () =>
-        {
-            Thread.Sleep(10);
-            loop.RunInline();
-            return condition();
-        },
-        WaitTimeout));
+    private static void RunHereUntil(ILoopHandle loop, Func<bool> condition) =>
+        Assert.True(
+            SpinWait.SpinUntil(
+                () =>
+                {
+                    Thread.Sleep(10);
+                    loop.RunInline();
+                    return condition();
+                },
+                WaitTimeout
+            )
+        );
 
     /// <summary>Field 19 of a thread's stat file is its nice value (proc(5)).</summary>
     [Theory]

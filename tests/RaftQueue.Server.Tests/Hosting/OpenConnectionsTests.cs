@@ -28,7 +28,8 @@ public sealed class OpenConnectionsTests
     public void TheLongestIdleConnectionIsEvicted()
     {
         Open(MaxConnections);
-        for (int i = 0; i < MaxConnections; i++) _opened[i].Connection.Begin();
+        for (int i = 0; i < MaxConnections; i++)
+            _opened[i].Connection.Begin();
         Wait();
         _opened[5].Connection.End(_clock.MonotonicMicroseconds);
         Wait();
@@ -46,7 +47,8 @@ public sealed class OpenConnectionsTests
     public void IfNoneIsIdleExtraConnectionsAreAcceptedButCannotStartWork()
     {
         Open(MaxConnections);
-        foreach ((_, OpenConnection connection) in _opened) connection.Begin();
+        foreach ((_, OpenConnection connection) in _opened)
+            connection.Begin();
         Open(OpenConnections.Extra);
         Assert.False(_connections.TryAdd(new OpenConnection(new Context(), _clock.MonotonicMicroseconds)));
         OpenConnection extra = _opened[^1].Connection;

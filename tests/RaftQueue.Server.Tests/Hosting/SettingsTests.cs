@@ -22,9 +22,15 @@ public sealed class SettingsTests
             """;
         using var stream = new MemoryStream(Encoding.UTF8.GetBytes(Json));
         ServerOptions options = SettingsReader.Read(new ConfigurationBuilder().AddJsonStream(stream).Build());
-        Assert.Equal(("demo", 1, "/var/lib/raftqueue", "127.0.0.1:9090"), (options.ClusterId, options.NodeId, options.DataDirectory, options.Peer));
+        Assert.Equal(
+            ("demo", 1, "/var/lib/raftqueue", "127.0.0.1:9090"),
+            (options.ClusterId, options.NodeId, options.DataDirectory, options.Peer)
+        );
         Assert.Equal([1, 2, 3], options.Members.Select(member => member.Id));
-        Assert.Equal((1, 50, 300, false, 1024), (options.Shards, options.HeartbeatMs, options.ElectionTimeoutMs, options.QuorumMemory, options.MemoryBudgetMiB));
+        Assert.Equal(
+            (1, 50, 300, false, 1024),
+            (options.Shards, options.HeartbeatMs, options.ElectionTimeoutMs, options.QuorumMemory, options.MemoryBudgetMiB)
+        );
         Assert.Equal((8080, true), (options.Http.Port, options.Http.IsLoopback));
         Assert.Equal((1 << 20, 8 << 20, 60_000L), (options.Limits.PayloadBytes, options.Limits.BodyBytes, options.Limits.WaitMs));
     }
@@ -35,7 +41,8 @@ public sealed class SettingsTests
     [InlineData(10_000, 8, 1_541)]
     [InlineData(10_000, 32, 462)]
     [InlineData(3, 4, 3)]
-    public void TheQueueLimitIsDividedAmongShards(long all, int shards, long perShard) => Assert.Equal(perShard, NodeStartup.MaxQueuesPerShard(all, shards));
+    public void TheQueueLimitIsDividedAmongShards(long all, int shards, long perShard) =>
+        Assert.Equal(perShard, NodeStartup.MaxQueuesPerShard(all, shards));
 
     [Theory]
     [InlineData("NodeId", "0", "integer from 1")]
@@ -90,8 +97,13 @@ public sealed class SettingsTests
         Assert.Contains($"RaftQueue:{name.Split(':')[0]}", message, StringComparison.Ordinal);
         Assert.Contains(expected, message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
-        if (value.Length > 0 && !name.EndsWith(":Value", StringComparison.Ordinal) && !name.StartsWith("PeerTls", StringComparison.Ordinal)
-            && name is not ("Members:x:Id" or "TrustedProxies:0")) Assert.Contains($"\"{value}\"", message, StringComparison.Ordinal);
+        if (
+            value.Length > 0
+            && !name.EndsWith(":Value", StringComparison.Ordinal)
+            && !name.StartsWith("PeerTls", StringComparison.Ordinal)
+            && name is not ("Members:x:Id" or "TrustedProxies:0")
+        )
+            Assert.Contains($"\"{value}\"", message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -204,7 +216,8 @@ public sealed class SettingsTests
         settings["RaftQueue:Http"] = http;
         string? refused = Record.Exception(() => Read(settings))?.Message;
         Assert.Equal(needed, refused is not null);
-        if (refused is not null) Assert.Matches("RaftQueue:AdminToken .* RaftQueue:AllowAnonymous ", refused);
+        if (refused is not null)
+            Assert.Matches("RaftQueue:AdminToken .* RaftQueue:AllowAnonymous ", refused);
         Assert.Null(Record.Exception(() => Read(new(settings) { ["RaftQueue:AllowAnonymous"] = "true" })));
         Assert.Null(Record.Exception(() => Read(new(settings) { ["RaftQueue:AdminToken"] = "0123456789abcdef" })));
     }
@@ -220,7 +233,8 @@ public sealed class SettingsTests
         Dictionary<string, string?> settings = new(ValidSettings()) { ["RaftQueue:Peer"] = peer };
         string? refused = Record.Exception(() => Read(settings))?.Message;
         Assert.Equal(needed, refused is not null);
-        if (refused is not null) Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls ", refused);
+        if (refused is not null)
+            Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls ", refused);
         settings["RaftQueue:ClusterSecret"] = "0123456789abcde";
         refused = Assert.Throws<SettingsException>(() => Read(settings)).Message;
         Assert.Contains("16 characters or more", refused, StringComparison.Ordinal);
@@ -230,7 +244,11 @@ public sealed class SettingsTests
         settings["RaftQueue:PreviousClusterSecret"] = "fedcba9876543210";
         Assert.NotNull(Read(settings).ClusterSecret);
         settings.Remove("RaftQueue:ClusterSecret");
-        Assert.StartsWith("RaftQueue:ClusterSecret is missing", Assert.Throws<SettingsException>(() => Read(settings)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "RaftQueue:ClusterSecret is missing",
+            Assert.Throws<SettingsException>(() => Read(settings)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -240,8 +258,17 @@ public sealed class SettingsTests
         try
         {
             File.WriteAllText(file, """{"RaftQueue":{"NodeId":1,"Shards":4,"ClusterId":"file"}}""");
-            IConfiguration configuration = ConfigurationSources.Build(["--config", file, "--RaftQueue:NodeId=2", "--RaftQueue:ClusterId", "line"]);
-            Assert.Equal(("2", "4", "line"), (configuration["RaftQueue:NodeId"], configuration["RaftQueue:Shards"], configuration["RaftQueue:ClusterId"]));
+            IConfiguration configuration = ConfigurationSources.Build([
+                "--config",
+                file,
+                "--RaftQueue:NodeId=2",
+                "--RaftQueue:ClusterId",
+                "line",
+            ]);
+            Assert.Equal(
+                ("2", "4", "line"),
+                (configuration["RaftQueue:NodeId"], configuration["RaftQueue:Shards"], configuration["RaftQueue:ClusterId"])
+            );
         }
         finally
         {
@@ -276,7 +303,11 @@ public sealed class SettingsTests
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--config", "/nowhere/at/all.json"]));
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["extra"]));
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--Other:NodeId=1"]));
-        Assert.Contains("--nonsense", Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--nonsense"])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "--nonsense",
+            Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--nonsense"])).Message,
+            StringComparison.Ordinal
+        );
         Assert.Throws<SettingsException>(() => ConfigurationSources.Build(["--RaftQueue:NodeId", "--RaftQueue:Shards=3"]));
         Assert.Equal("2", ConfigurationSources.Build(["--RaftQueue:NodeId", "2"])["RaftQueue:NodeId"]);
     }
@@ -292,27 +323,33 @@ public sealed class SettingsTests
     public void EverySettingIsDocumented()
     {
         string directory = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(directory, "RaftQueue.sln"))) directory = Path.GetDirectoryName(directory)!;
+        while (!File.Exists(Path.Combine(directory, "RaftQueue.sln")))
+            directory = Path.GetDirectoryName(directory)!;
         string documents = File.ReadAllText(Path.Combine(directory, "docs", "operations", "configuration.md"));
-        IEnumerable<string> settings = Names(typeof(ServerOptions), "").Concat(Names(typeof(HttpLimits), "HttpLimits:")).Concat(Names(typeof(RequestLimits), "Limits:"));
+        IEnumerable<string> settings = Names(typeof(ServerOptions), "")
+            .Concat(Names(typeof(HttpLimits), "HttpLimits:"))
+            .Concat(Names(typeof(RequestLimits), "Limits:"));
         Assert.All(settings, name => Assert.Contains($"`{name}`", documents, StringComparison.Ordinal));
 
         static IEnumerable<string> Names(Type type, string section) =>
-            type.GetProperties().Where(property => property.IsDefined(typeof(RangeAttribute), inherit: false)).Select(property => section + property.Name);
+            type.GetProperties()
+                .Where(property => property.IsDefined(typeof(RangeAttribute), inherit: false))
+                .Select(property => section + property.Name);
     }
 
     private static ServerOptions Read(Dictionary<string, string?> settings) =>
         SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
 
-    private static Dictionary<string, string?> ValidSettings() => new()
-    {
-        ["RaftQueue:ClusterId"] = "demo",
-        ["RaftQueue:NodeId"] = "1",
-        ["RaftQueue:DataDirectory"] = "/data",
-        ["RaftQueue:Http"] = "http://127.0.0.1:8080",
-        ["RaftQueue:Peer"] = "127.0.0.1:9090",
-        ["RaftQueue:Members:0:Id"] = "1",
-        ["RaftQueue:Members:0:Peer"] = "127.0.0.1:9090",
-        ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:8080",
-    };
+    private static Dictionary<string, string?> ValidSettings() =>
+        new()
+        {
+            ["RaftQueue:ClusterId"] = "demo",
+            ["RaftQueue:NodeId"] = "1",
+            ["RaftQueue:DataDirectory"] = "/data",
+            ["RaftQueue:Http"] = "http://127.0.0.1:8080",
+            ["RaftQueue:Peer"] = "127.0.0.1:9090",
+            ["RaftQueue:Members:0:Id"] = "1",
+            ["RaftQueue:Members:0:Peer"] = "127.0.0.1:9090",
+            ["RaftQueue:Members:0:Http"] = "http://127.0.0.1:8080",
+        };
 }

@@ -22,12 +22,23 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         foreach (RouteEndpoint route in routes)
         {
             string pattern = route.RoutePattern.RawText!;
-            string path = "/" + string.Join('/', route.RoutePattern.PathSegments.Select(segment => (segment.Parts[0] as RoutePatternLiteralPart)?.Content ?? "x"));
+            string path =
+                "/"
+                + string.Join(
+                    '/',
+                    route.RoutePattern.PathSegments.Select(segment =>
+                        (segment.Parts[0] as RoutePatternLiteralPart)?.Content ?? "x"
+                    )
+                );
             foreach (string method in route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods)
             {
                 int without = await GetStatusAsync(method, path, null);
-                if (without != 401) open.Add(pattern);
-                Assert.Equal((method, path, without), (method, path, await GetStatusAsync(method, path, "Bearer wrong-horse.battery_staple")));
+                if (without != 401)
+                    open.Add(pattern);
+                Assert.Equal(
+                    (method, path, without),
+                    (method, path, await GetStatusAsync(method, path, "Bearer wrong-horse.battery_staple"))
+                );
                 Assert.NotEqual((method, path, 401), (method, path, await GetStatusAsync(method, path, $"Bearer {Token}")));
             }
         }
@@ -49,9 +60,19 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     [Fact]
     public async Task AWrongTokenIsDistinguishedFromAMissingOne()
     {
-        Reply wrong = await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Authorization", "Bearer wrong-horse.battery_staple"));
+        Reply wrong = await _http.SendAsync(
+            HttpMethod.Get,
+            "/v1/queues",
+            null,
+            null,
+            ("Authorization", "Bearer wrong-horse.battery_staple")
+        );
         Assert.Equal((401, "unauthorized"), (wrong.Status, wrong.Code));
-        Assert.Contains("does not match this node's AdminToken", wrong.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains(
+            "does not match this node's AdminToken",
+            wrong.Json["detail"]!.GetValue<string>(),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The dashboard exchanges the token for this cookie.</summary>
@@ -71,10 +92,16 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         string[] parts = cookie[0].Split('=', '.');
         Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a forged later expiry
         Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}"));
-        Reply foreign = await _http.PostAsync("/v1/queues/q/jobs", "{}", ("Cookie", cookie[0]), ("Origin", "http://127.0.0.1:3000"));
+        Reply foreign = await _http.PostAsync(
+            "/v1/queues/q/jobs",
+            "{}",
+            ("Cookie", cookie[0]),
+            ("Origin", "http://127.0.0.1:3000")
+        );
         Assert.Equal((403, "forbidden"), (foreign.Status, foreign.Code));
 
-        async Task<int> GetStatusWithCookieAsync(string sent) => (await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Cookie", sent))).Status;
+        async Task<int> GetStatusWithCookieAsync(string sent) =>
+            (await _http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Cookie", sent))).Status;
     }
 
     [Theory]
@@ -97,13 +124,16 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     [InlineData(false, $"Bearer {Token}x")]
     [InlineData(false, $"Bearer {Token}, Bearer {Token}")]
     [InlineData(false, "Bearer CORRECT-HORSE.BATTERY_STAPLE~1+/=")]
-    public async Task OnlyTheExactTokenIsAccepted(bool isValid, string header) => Assert.Equal(isValid ? 200 : 401, await GetStatusAsync("GET", "/v1/queues", header));
+    public async Task OnlyTheExactTokenIsAccepted(bool isValid, string header) =>
+        Assert.Equal(isValid ? 200 : 401, await GetStatusAsync("GET", "/v1/queues", header));
 
     [Fact]
     public async Task AnUnauthenticatedRequestIsRejectedBeforeItsBodyArrives()
     {
         using RawConnection connection = await RawConnection.OpenAsync(locked.Node.Host.Address);
-        await connection.SendAsync("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 5000000\r\n\r\n"u8.ToArray());
+        await connection.SendAsync(
+            "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 5000000\r\n\r\n"u8.ToArray()
+        );
         Assert.StartsWith("HTTP/1.1 401", await connection.ReceiveAsync(), StringComparison.Ordinal);
     }
 
@@ -122,7 +152,8 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     private async Task<int> GetStatusAsync(string method, string path, string? authorization)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), path);
-        if (authorization is not null) Assert.True(request.Headers.TryAddWithoutValidation("Authorization", authorization));
+        if (authorization is not null)
+            Assert.True(request.Headers.TryAddWithoutValidation("Authorization", authorization));
         using HttpResponseMessage response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         return (int)response.StatusCode;
     }

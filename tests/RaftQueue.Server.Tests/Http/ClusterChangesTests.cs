@@ -17,8 +17,10 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
     {
         Reply reply = await node.Http.PostAsync("/v1/cluster/leader", body);
         Assert.Equal(status, reply.Status);
-        if (pointer is null) Assert.Equal("""{"shards":[{"id":0,"leader":1}]}""", reply.Text);
-        else Assert.Equal([pointer], reply.Pointers);
+        if (pointer is null)
+            Assert.Equal("""{"shards":[{"id":0,"leader":1}]}""", reply.Text);
+        else
+            Assert.Equal([pointer], reply.Pointers);
     }
 
     [Theory]
@@ -55,9 +57,16 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
             Assert.Equal((202, body), (added.Status, added.Text));
         }
 
-        Reply taken = await node.Http.PostAsync("/v1/cluster/members", """{"id":5,"peer":"127.0.0.1:1","http":"http://127.0.0.1:3"}""");
+        Reply taken = await node.Http.PostAsync(
+            "/v1/cluster/members",
+            """{"id":5,"peer":"127.0.0.1:1","http":"http://127.0.0.1:3"}"""
+        );
         Assert.Equal((409, "wrong_state"), (taken.Status, taken.Code));
-        Assert.Contains("learner", (await node.Http.PostAsync("/v1/cluster/leader", """{"to":4}""")).Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains(
+            "learner",
+            (await node.Http.PostAsync("/v1/cluster/leader", """{"to":4}""")).Json["detail"]!.GetValue<string>(),
+            StringComparison.Ordinal
+        );
         Reply removed = await node.Http.SendAsync(HttpMethod.Delete, "/v1/cluster/members/4", null, null);
         Assert.Equal((202, """{"id":4}"""), (removed.Status, removed.Text));
     }

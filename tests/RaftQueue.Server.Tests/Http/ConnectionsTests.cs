@@ -7,9 +7,13 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class ConnectionsTests : IAsyncLifetime
 {
     private const int MaxConnections = 4;
-    private static readonly byte[] LivenessRequest = Encoding.ASCII.GetBytes("GET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    private static readonly byte[] LivenessRequest = Encoding.ASCII.GetBytes(
+        "GET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    );
 
-    private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}" });
+    private readonly TestNode _node = new(
+        new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}" }
+    );
     private readonly List<RawConnection> _held = [];
 
     public async Task InitializeAsync()
@@ -48,21 +52,33 @@ public sealed class ConnectionsTests : IAsyncLifetime
         for (int i = 0; i < MaxConnections; i++)
         {
             _held.Add(await RawConnection.OpenAsync(_node.Host.Address));
-            await _held[^1].SendAsync(Encoding.ASCII.GetBytes(
-                $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {Body.Length}\r\n\r\n{Body}"));
+            await _held[^1]
+                .SendAsync(
+                    Encoding.ASCII.GetBytes(
+                        $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                            + $"Content-Length: {Body.Length}\r\n\r\n{Body}"
+                    )
+                );
         }
 
         await WaitUntilAsync(() => Task.FromResult(_node.Host.RequestsInFlight == MaxConnections));
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/ready")).Status);
-        Reply extended = await _node.Http.PostAsync("/v1/leases/extend", $$"""{"extends":[{"token":"{{token}}","leaseMs":60000}]}""");
+        Reply extended = await _node.Http.PostAsync(
+            "/v1/leases/extend",
+            $$"""{"extends":[{"token":"{{token}}","leaseMs":60000}]}"""
+        );
         Assert.Equal("ok", extended.Json["results"]![0]!["status"]!.GetValue<string>());
         Reply acked = await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
         Assert.Equal("ok", acked.Json["results"]![0]!["status"]!.GetValue<string>());
 
         // The client requests keep-alive, but the server closes the connection after the rejection.
         using RawConnection added = await RawConnection.OpenAsync(_node.Host.Address);
-        await added.SendAsync(Encoding.ASCII.GetBytes(
-            "POST /v1/queues/awaited/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"));
+        await added.SendAsync(
+            Encoding.ASCII.GetBytes(
+                "POST /v1/queues/awaited/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                    + "Content-Length: 2\r\n\r\n{}"
+            )
+        );
         string refused = await added.ReceiveAsync();
         Assert.StartsWith("HTTP/1.1 503", refused, StringComparison.Ordinal);
         Assert.Contains("Connection: close", refused, StringComparison.Ordinal);
@@ -78,9 +94,17 @@ public sealed class ConnectionsTests : IAsyncLifetime
     public async Task UnauthenticatedConnectionsCannotLockOutOtherClients()
     {
         const string Token = "0123456789abcdef";
-        var locked = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}", ["RaftQueue:AdminToken"] = Token });
+        var locked = new TestNode(
+            new Dictionary<string, string?>
+            {
+                ["RaftQueue:HttpLimits:MaxConnections"] = $"{MaxConnections}",
+                ["RaftQueue:AdminToken"] = Token,
+            }
+        );
         await locked.InitializeAsync();
-        byte[] requests = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET /openapi/v1.json HTTP/1.1\r\nHost: localhost\r\n\r\n", 50)));
+        byte[] requests = Encoding.ASCII.GetBytes(
+            string.Concat(Enumerable.Repeat("GET /openapi/v1.json HTTP/1.1\r\nHost: localhost\r\n\r\n", 50))
+        );
         for (int i = 0; i < MaxConnections + OpenConnections.Extra; i++)
         {
             _held.Add(await RawConnection.OpenAsync(locked.Host.Address, receiveBufferBytes: 4096));
@@ -88,7 +112,8 @@ public sealed class ConnectionsTests : IAsyncLifetime
         }
 
         locked.Http.DefaultRequestHeaders.ConnectionClose = true;
-        int alive = 0, enqueued = 0;
+        int alive = 0,
+            enqueued = 0;
         // succeeds once those connections are a second old
         await WaitUntilAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200);
         await WaitUntilAsync(async () => (enqueued = await StatusAsync(HttpMethod.Post, "/v1/queues/q/jobs")) == 201);
@@ -99,7 +124,15 @@ public sealed class ConnectionsTests : IAsyncLifetime
         {
             try
             {
-                return (await locked.Http.SendAsync(method, path, method == HttpMethod.Post ? "{}"u8.ToArray() : null, "application/json", ("Authorization", $"Bearer {Token}"))).Status;
+                return (
+                    await locked.Http.SendAsync(
+                        method,
+                        path,
+                        method == HttpMethod.Post ? "{}"u8.ToArray() : null,
+                        "application/json",
+                        ("Authorization", $"Bearer {Token}")
+                    )
+                ).Status;
             }
             catch (HttpRequestException)
             {
@@ -110,7 +143,8 @@ public sealed class ConnectionsTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        foreach (RawConnection connection in _held) connection.Dispose();
+        foreach (RawConnection connection in _held)
+            connection.Dispose();
         await _node.DisposeAsync();
     }
 

@@ -30,7 +30,8 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         string id = (await node.Http.PostAsync("/v1/queues/q/jobs", "{}")).Json["id"]!.GetValue<string>();
         Reply reply = await node.Http.GetReplyAsync($"/v1/jobs/{id}{query}");
         Assert.Equal(errorPointer is null ? 200 : 400, reply.Status);
-        if (errorPointer is not null) Assert.Equal(errorPointer, reply.Json["errors"]![0]!["pointer"]!.GetValue<string>());
+        if (errorPointer is not null)
+            Assert.Equal(errorPointer, reply.Json["errors"]![0]!["pointer"]!.GetValue<string>());
     }
 
     [Theory]
@@ -72,8 +73,12 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Reply got = await node.Http.GetReplyAsync(path);
         Assert.True(got.Message.Headers.CacheControl!.NoStore, "a proxy must not cache job state");
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
-        await connection.SendAsync(Encoding.ASCII.GetBytes(
-            $"HEAD {path} HTTP/1.1\r\nHost: localhost\r\n\r\nGET /healthz/live HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"));
+        await connection.SendAsync(
+            Encoding.ASCII.GetBytes(
+                $"HEAD {path} HTTP/1.1\r\nHost: localhost\r\n\r\nGET /healthz/live HTTP/1.1\r\nHost: localhost\r\n"
+                    + $"Connection: close\r\n\r\n"
+            )
+        );
         string[] replies = (await connection.ReceiveAsync()).Split("\r\n\r\n");
         Assert.Equal(3, replies.Length);
         Assert.StartsWith($"HTTP/1.1 {got.Status} ", replies[0], StringComparison.Ordinal);
@@ -125,7 +130,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ACompressedBodyIsRejected()
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/queues/q/jobs") { Content = new StringContent("{}", Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/queues/q/jobs")
+        {
+            Content = new StringContent("{}", Encoding.UTF8, "application/json"),
+        };
         request.Content.Headers.ContentEncoding.Add("gzip");
         using HttpResponseMessage reply = await node.Http.SendAsync(request);
         Assert.Equal(415, (int)reply.StatusCode);
@@ -183,11 +191,24 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("", "https://queue.example", 403)]
     public async Task TheForwardedHostOfATrustedProxyIsHonored(string trusted, string origin, int status)
     {
-        var proxied = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = trusted, ["RaftQueue:AllowedHosts"] = "queue.example, upstream" });
+        var proxied = new TestNode(
+            new Dictionary<string, string?>
+            {
+                ["RaftQueue:TrustedProxies"] = trusted,
+                ["RaftQueue:AllowedHosts"] = "queue.example, upstream",
+            }
+        );
         await proxied.InitializeAsync();
         Reply reply = await proxied.Http.SendAsync(
-            HttpMethod.Get, "/v1/queues", null, null,
-            ("Origin", origin), ("Host", "upstream:8080"), ("X-Forwarded-Host", "queue.example"), ("X-Forwarded-Proto", "https"));
+            HttpMethod.Get,
+            "/v1/queues",
+            null,
+            null,
+            ("Origin", origin),
+            ("Host", "upstream:8080"),
+            ("X-Forwarded-Host", "queue.example"),
+            ("X-Forwarded-Proto", "https")
+        );
         await proxied.DisposeAsync();
         Assert.Equal(status, reply.Status);
     }
@@ -210,14 +231,21 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("127.0.0.1.evil.example", 403)]
     public async Task WithoutATokenOnlyKnownHostNamesAreAccepted(string host, int status)
     {
-        var named = new TestNode(new Dictionary<string, string?> { ["RaftQueue:Members:0:Http"] = "http://node1.example:80", ["RaftQueue:AllowedHosts"] = "*.internal.example" });
+        var named = new TestNode(
+            new Dictionary<string, string?>
+            {
+                ["RaftQueue:Members:0:Http"] = "http://node1.example:80",
+                ["RaftQueue:AllowedHosts"] = "*.internal.example",
+            }
+        );
         await named.InitializeAsync();
         Reply reply = await named.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Host", host), ("Origin", $"http://{host}"));
         Reply read = await named.Http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Host", host));
         Assert.Equal(200, (await named.Http.SendAsync(HttpMethod.Get, "/healthz/live", null, null, ("Host", host))).Status);
         await named.DisposeAsync();
         Assert.Equal((status == 200 ? 201 : 403, status), (reply.Status, read.Status));
-        if (status == 403) Assert.Contains("AllowedHosts", reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        if (status == 403)
+            Assert.Contains("AllowedHosts", reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -225,7 +253,14 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     {
         var proxied = new TestNode(new Dictionary<string, string?> { ["RaftQueue:TrustedProxies"] = "127.0.0.1" });
         await proxied.InitializeAsync();
-        Reply reply = await proxied.Http.SendAsync(HttpMethod.Get, "/v1/queues", null, null, ("Host", "evil.example"), ("X-Forwarded-Host", "localhost"));
+        Reply reply = await proxied.Http.SendAsync(
+            HttpMethod.Get,
+            "/v1/queues",
+            null,
+            null,
+            ("Host", "evil.example"),
+            ("X-Forwarded-Host", "localhost")
+        );
         await proxied.DisposeAsync();
         Assert.Equal(403, reply.Status);
     }
@@ -261,7 +296,9 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Reply first = await node.Http.PostAsync("/v1/leases", """{"queues":["idlease"]}""", ("Idempotency-Key", "l"));
         Reply again = await node.Http.PostAsync("/v1/leases", """{"queues":["idlease"]}""", ("Idempotency-Key", "l"));
         Assert.Equal(
-            first.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>(), again.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>());
+            first.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>(),
+            again.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>()
+        );
         Assert.Equal("true", again.Header("Idempotency-Replayed"));
     }
 
@@ -270,12 +307,26 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     public async Task AKeyedLeaseRequestMayBeRepeatedWithADifferentWait()
     {
         await node.Http.PostAsync("/v1/queues/idwait/jobs", """{"jobs":[{},{}]}""");
-        Reply first = await node.Http.PostAsync("/v1/leases", """{"queues":["idwait"],"waitMs":20000,"worker":"w"}""", ("Idempotency-Key", "w"));
-        Reply again = await node.Http.PostAsync("/v1/leases", """{"queues":["idwait"],"waitMs":0,"worker":"w"}""", ("Idempotency-Key", "w"));
+        Reply first = await node.Http.PostAsync(
+            "/v1/leases",
+            """{"queues":["idwait"],"waitMs":20000,"worker":"w"}""",
+            ("Idempotency-Key", "w")
+        );
+        Reply again = await node.Http.PostAsync(
+            "/v1/leases",
+            """{"queues":["idwait"],"waitMs":0,"worker":"w"}""",
+            ("Idempotency-Key", "w")
+        );
         Assert.True(again.Status == 200, again.Text);
         Assert.Equal(
-            first.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>(), again.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>());
-        Reply other = await node.Http.PostAsync("/v1/leases", """{"queues":["idwait"],"maxJobs":2,"worker":"w"}""", ("Idempotency-Key", "w"));
+            first.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>(),
+            again.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>()
+        );
+        Reply other = await node.Http.PostAsync(
+            "/v1/leases",
+            """{"queues":["idwait"],"maxJobs":2,"worker":"w"}""",
+            ("Idempotency-Key", "w")
+        );
         Assert.Equal((409, "idempotency_conflict"), (other.Status, other.Code));
     }
 
@@ -285,7 +336,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     public async Task AnInvalidIdempotencyKeyIsRejected(string key)
     {
         Assert.Equal(400, (await node.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Idempotency-Key", key))).Status);
-        Assert.Equal(400, (await node.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Idempotency-Key", new string('k', 129)))).Status);
+        Assert.Equal(
+            400,
+            (await node.Http.PostAsync("/v1/queues/q/jobs", "{}", ("Idempotency-Key", new string('k', 129)))).Status
+        );
     }
 
     [Fact]
@@ -295,11 +349,14 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Array.Fill(large, (byte)' ');
         Reply declared = await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/q/jobs", large, "application/json");
         Assert.Equal((413, "payload_too_large"), (declared.Status, declared.Code));
-        string head = "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
+        string head =
+            "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+            + "Transfer-Encoding: chunked\r\n\r\n";
         byte[] chunk = [.. "100000\r\n"u8, .. new byte[1 << 20], .. "\r\n"u8];
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync(Encoding.ASCII.GetBytes(head));
-        for (int i = 0; i < 9; i++) await connection.SendAsync(chunk);
+        for (int i = 0; i < 9; i++)
+            await connection.SendAsync(chunk);
         Assert.StartsWith("HTTP/1.1 413", await connection.ReceiveAsync(), StringComparison.Ordinal);
     }
 
@@ -311,7 +368,8 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         byte[] large = new byte[20 << 20];
         string length = chunked ? "Transfer-Encoding: chunked" : $"Content-Length: {large.Length}";
         string head = $"POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n{length}\r\n\r\n";
-        if (chunked) large = [.. Encoding.ASCII.GetBytes($"{large.Length:x}\r\n"), .. large, .. "\r\n0\r\n\r\n"u8];
+        if (chunked)
+            large = [.. Encoding.ASCII.GetBytes($"{large.Length:x}\r\n"), .. large, .. "\r\n0\r\n\r\n"u8];
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync(Encoding.ASCII.GetBytes(head));
         await connection.SendAsync(large);
@@ -326,7 +384,9 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     public async Task AnOversizedContentLengthIsRejectedImmediately()
     {
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
-        await connection.SendAsync("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 20000000\r\n\r\n{"u8.ToArray());
+        await connection.SendAsync(
+            "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 20000000\r\n\r\n{"u8.ToArray()
+        );
         string reply = await connection.ReceiveAsync();
         Assert.StartsWith("HTTP/1.1 413", reply, StringComparison.Ordinal);
         Assert.Equal(1, reply.Split("HTTP/1.1").Length - 1);
@@ -334,7 +394,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
 
     [Theory]
     [InlineData("POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\n{}")]
-    [InlineData("POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{}")]
+    [InlineData(
+        "POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: "
+            + "chunked\r\n\r\n5\r\n{}"
+    )]
     public async Task ABodyThatEndsEarlyChangesNothing(string request)
     {
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
@@ -357,18 +420,42 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     {
         Reply reply = await node.Http.GetReplyAsync("/openapi/v1.json");
         Assert.Equal((200, "application/json"), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
-        string[] described = [.. JsonDocument.Parse(reply.Body).RootElement.GetProperty("paths").EnumerateObject()
-            .SelectMany(path => path.Value.EnumerateObject().Where(method => method.Name != "parameters").Select(method => $"{method.Name.ToUpperInvariant()} {path.Name}"))];
+        string[] described =
+        [
+            .. JsonDocument
+                .Parse(reply.Body)
+                .RootElement.GetProperty("paths")
+                .EnumerateObject()
+                .SelectMany(path =>
+                    path.Value.EnumerateObject()
+                        .Where(method => method.Name != "parameters")
+                        .Select(method => $"{method.Name.ToUpperInvariant()} {path.Name}")
+                ),
+        ];
         var served = new List<string>();
-        foreach (RouteEndpoint route in node.Host.Routes.Where(route => !route.RoutePattern.RawText!.StartsWith("/assets/", StringComparison.Ordinal)))
+        foreach (
+            RouteEndpoint route in node.Host.Routes.Where(route =>
+                !route.RoutePattern.RawText!.StartsWith("/assets/", StringComparison.Ordinal)
+            )
+        )
         {
-            foreach (string method in route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods.Where(method => method != "HEAD"))
+            foreach (
+                string method in route
+                    .Metadata.GetRequiredMetadata<IHttpMethodMetadata>()
+                    .HttpMethods.Where(method => method != "HEAD")
+            )
             {
-                if ((method, route.RoutePattern.RawText) == ("POST", "/")) continue; // the SQS endpoint
-                string address = route.RoutePattern.RawText!.Replace("{", "", StringComparison.Ordinal).Replace("}", "", StringComparison.Ordinal);
+                if ((method, route.RoutePattern.RawText) == ("POST", "/"))
+                    continue; // the SQS endpoint
+                string address = route
+                    .RoutePattern.RawText!.Replace("{", "", StringComparison.Ordinal)
+                    .Replace("}", "", StringComparison.Ordinal);
                 using HttpResponseMessage response = await node.Http.SendAsync(
-                    new HttpRequestMessage(new HttpMethod(method), address), HttpCompletionOption.ResponseHeadersRead);
-                if ((int)response.StatusCode != 501) served.Add($"{method} {route.RoutePattern.RawText}");
+                    new HttpRequestMessage(new HttpMethod(method), address),
+                    HttpCompletionOption.ResponseHeadersRead
+                );
+                if ((int)response.StatusCode != 501)
+                    served.Add($"{method} {route.RoutePattern.RawText}");
             }
         }
 
@@ -382,6 +469,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     public async Task NoFieldIsDescribedWithADefault()
     {
         Reply reply = await node.Http.GetReplyAsync("/openapi/v1.json");
-        Assert.DoesNotContain("\"default\"", JsonDocument.Parse(reply.Body).RootElement.GetProperty("components").GetProperty("schemas").GetRawText(), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "\"default\"",
+            JsonDocument.Parse(reply.Body).RootElement.GetProperty("components").GetProperty("schemas").GetRawText(),
+            StringComparison.Ordinal
+        );
     }
 }

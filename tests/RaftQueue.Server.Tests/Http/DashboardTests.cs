@@ -19,18 +19,35 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         Reply reply = await node.Http.GetReplyAsync(path);
         Assert.Equal((200, type), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
         Assert.Equal(
-            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
-            reply.Header("Content-Security-Policy"));
-        Assert.Equal(("nosniff", "no-referrer", "no-cache"), (reply.Header("X-Content-Type-Options"), reply.Header("Referrer-Policy"), reply.Header("Cache-Control")));
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+                + "form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
+            reply.Header("Content-Security-Policy")
+        );
+        Assert.Equal(
+            ("nosniff", "no-referrer", "no-cache"),
+            (reply.Header("X-Content-Type-Options"), reply.Header("Referrer-Policy"), reply.Header("Cache-Control"))
+        );
     }
 
     [Fact]
     public async Task ACachedFileIsNotSentAgain()
     {
         Reply first = await node.Http.GetReplyAsync("/assets/app.js");
-        Reply again = await node.Http.SendAsync(HttpMethod.Get, "/assets/app.js", null, null, ("If-None-Match", first.Header("ETag")!));
+        Reply again = await node.Http.SendAsync(
+            HttpMethod.Get,
+            "/assets/app.js",
+            null,
+            null,
+            ("If-None-Match", first.Header("ETag")!)
+        );
         Assert.Equal((304, 0), (again.Status, again.Body.Length));
-        Reply changed = await node.Http.SendAsync(HttpMethod.Get, "/assets/app.js", null, null, ("If-None-Match", "\"of another version\""));
+        Reply changed = await node.Http.SendAsync(
+            HttpMethod.Get,
+            "/assets/app.js",
+            null,
+            null,
+            ("If-None-Match", "\"of another version\"")
+        );
         Assert.Equal((200, first.Text), (changed.Status, changed.Text));
         Reply head = await node.Http.SendAsync(HttpMethod.Head, "/", null, null);
         Assert.Equal((200, 0), (head.Status, head.Body.Length));
@@ -44,7 +61,8 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         var open = new Queue<string>(["/"]);
         while (open.TryDequeue(out string? path))
         {
-            if (!seen.Add(path)) continue;
+            if (!seen.Add(path))
+                continue;
             Reply reply = await node.Http.GetReplyAsync(path);
             Assert.True(reply.Status == 200, $"{path}: {reply.Status}");
             foreach (Match reference in FileReference().Matches(reply.Text))
@@ -60,6 +78,10 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         Assert.Contains("/assets/views/cluster.js", seen);
     }
 
-    [GeneratedRegex("""(?:^import .* from '|(?:src|href)=")(?<file>(?:\.|assets)[^'"]+)['"]""", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        """(?:^import .* from '|(?:src|href)=")(?<file>(?:\.|assets)[^'"]+)['"]""",
+        RegexOptions.Multiline | RegexOptions.ExplicitCapture,
+        1000
+    )]
     private static partial Regex FileReference();
 }

@@ -12,14 +12,26 @@ public sealed class DeadLettersTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task TheJobIsInTheDeadLetterQueueWhenTheNackReturns()
     {
-        Assert.Contains("\"deadLetterQueue\":\"mail-dead\"", (await PatchAsync("mail", """{"deadLetterQueue":"mail-dead"}""")).Text, StringComparison.Ordinal);
-        string id = (await node.Http.PostAsync("/v1/queues/mail/jobs", """{"payload":{"to":"bob"},"tags":["red"]}""")).Json["id"]!.GetValue<string>();
+        Assert.Contains(
+            "\"deadLetterQueue\":\"mail-dead\"",
+            (await PatchAsync("mail", """{"deadLetterQueue":"mail-dead"}""")).Text,
+            StringComparison.Ordinal
+        );
+        string id = (await node.Http.PostAsync("/v1/queues/mail/jobs", """{"payload":{"to":"bob"},"tags":["red"]}""")).Json[
+            "id"
+        ]!.GetValue<string>();
         JsonNode leased = (await node.Http.PostAsync("/v1/leases", """{"queues":["mail"]}""")).Json["jobs"]![0]!;
         string token = leased["lease"]!["token"]!.GetValue<string>();
-        await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","error":"no such address","dead":true}]}""");
+        await node.Http.PostAsync(
+            "/v1/leases/nack",
+            $$"""{"nacks":[{"token":"{{token}}","error":"no such address","dead":true}]}"""
+        );
 
         JsonNode letter = Assert.Single((await node.Http.GetReplyAsync("/v1/jobs?queue=mail-dead")).Json["jobs"]!.AsArray())!;
-        Assert.Equal(("ready", "nacked", "no such address", 0), (Text(letter, "state"), Text(letter, "reason"), Text(letter, "error"), letter["attempt"]!.GetValue<int>()));
+        Assert.Equal(
+            ("ready", "nacked", "no such address", 0),
+            (Text(letter, "state"), Text(letter, "reason"), Text(letter, "error"), letter["attempt"]!.GetValue<int>())
+        );
         Assert.Equal("""{"to":"bob"}""", letter["payload"]!.ToJsonString());
         Assert.Equal($$"""{"id":"{{id}}","queue":"mail"}""", letter["origin"]!.ToJsonString());
         JsonNode old = (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Json;

@@ -11,8 +11,18 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     public async Task DeadJobsAreGroupedByError()
     {
         await CreateDeadJobsAsync("pay", "mail", "Timeout after 31.5 s\n  at Pay()", "Timeout after 4 s\n  at Refund()");
-        await CreateDeadJobsAsync("pay", "sms", "Timeout after 30 s", "Order 3f2b8c1e-9b1d-4c5e-8f2a-0123456789ab of cus_9s6XKzkNRiz8i3 is gone", "");
-        await CreateDeadJobsAsync("pay", "sms", "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'iban'");
+        await CreateDeadJobsAsync(
+            "pay",
+            "sms",
+            "Timeout after 30 s",
+            "Order 3f2b8c1e-9b1d-4c5e-8f2a-0123456789ab of cus_9s6XKzkNRiz8i3 is gone",
+            ""
+        );
+        await CreateDeadJobsAsync(
+            "pay",
+            "sms",
+            "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'iban'"
+        );
         await CreateDeadJobsAsync("pay-too", "mail", "Timeout after 1 s");
         await node.Http.PostAsync("/v1/queues/pay/jobs", """{"payload":"alive"}""");
 
@@ -29,9 +39,14 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     public async Task EachReasonReportsItsMostRecentJob()
     {
         await CreateDeadJobsAsync("last", "mail", "Gone 1", "Gone 2");
-        JsonNode reason = Assert.Single((await node.Http.GetReplyAsync("/v1/queues/last/dead/reasons")).Json["reasons"]!.AsArray())!;
+        JsonNode reason = Assert.Single(
+            (await node.Http.GetReplyAsync("/v1/queues/last/dead/reasons")).Json["reasons"]!.AsArray()
+        )!;
         JsonNode job = (await node.Http.GetReplyAsync($"/v1/jobs/{reason["lastJob"]}")).Json;
-        Assert.Equal(("Gone 2", reason["lastAt"]!.GetValue<string>()), (job["error"]!.GetValue<string>(), job["finishedAt"]!.GetValue<string>()));
+        Assert.Equal(
+            ("Gone 2", reason["lastAt"]!.GetValue<string>()),
+            (job["error"]!.GetValue<string>(), job["finishedAt"]!.GetValue<string>())
+        );
     }
 
     [Fact]
@@ -41,7 +56,10 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
         await CreateDeadJobsAsync("many", "mail", [.. words, "aa"]);
         JsonNode reply = (await node.Http.GetReplyAsync("/v1/queues/many/dead/reasons")).Json;
         JsonArray reasons = reply["reasons"]!.AsArray();
-        Assert.Equal((100, "aa", 2), (reasons.Count, reasons[0]!["error"]!.GetValue<string>(), reasons[0]!["count"]!.GetValue<int>()));
+        Assert.Equal(
+            (100, "aa", 2),
+            (reasons.Count, reasons[0]!["error"]!.GetValue<string>(), reasons[0]!["count"]!.GetValue<int>())
+        );
         Assert.Equal(20, reply["others"]!.GetValue<int>());
     }
 
@@ -58,7 +76,9 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     {
         Reply reply = await node.Http.GetReplyAsync("/v1/" + path);
         Assert.Equal(200, reply.Status);
-        IEnumerable<string> lines = reply.Json["reasons"]!.AsArray().Select(reason => $"{reason!["count"]} {reason["error"] ?? reason["reason"]}");
+        IEnumerable<string> lines = reply.Json["reasons"]!
+            .AsArray()
+            .Select(reason => $"{reason!["count"]} {reason["error"] ?? reason["reason"]}");
         return [.. lines.OrderByDescending(line => line[0]).ThenBy(line => line, StringComparer.Ordinal)];
     }
 

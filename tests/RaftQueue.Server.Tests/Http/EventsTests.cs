@@ -19,8 +19,18 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         string token = lease.Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
 
-        (string Id, string? Type, JsonNode Data)[] received = [await NextAsync(reader), await NextAsync(reader), await NextAsync(reader)];
-        Assert.All(received, one => Assert.Equal((null, id, "watched"), (one.Type, one.Data["job"]!.GetValue<string>(), one.Data["queue"]!.GetValue<string>())));
+        (string Id, string? Type, JsonNode Data)[] received =
+        [
+            await NextAsync(reader),
+            await NextAsync(reader),
+            await NextAsync(reader),
+        ];
+        Assert.All(received, one =>
+            Assert.Equal(
+                (null, id, "watched"),
+                (one.Type, one.Data["job"]!.GetValue<string>(), one.Data["queue"]!.GetValue<string>())
+            )
+        );
         Assert.Equal([null, "ready", "leased"], received.Select(one => one.Data["from"]?.GetValue<string>()));
         Assert.Equal(["ready", "leased", "succeeded"], received.Select(one => one.Data["to"]?.GetValue<string>()));
         Assert.Matches("^[0-9-]{10}T[0-9:]{8}\\.[0-9]{3}Z$", received[0].Data["at"]!.GetValue<string>());
@@ -42,7 +52,8 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         using (Stream events = await OpenAsync("?queue=quiet", null))
         {
             using var reader = new StreamReader(events);
-            while (await reader.ReadLineAsync() is { Length: > 0 } line) id = line.StartsWith("id: ", StringComparison.Ordinal) ? line[4..] : id;
+            while (await reader.ReadLineAsync() is { Length: > 0 } line)
+                id = line.StartsWith("id: ", StringComparison.Ordinal) ? line[4..] : id;
         }
 
         await node.Http.PostAsync("/v1/queues/quiet/jobs", "{}");
@@ -75,7 +86,8 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
     private async Task<Stream> OpenAsync(string query, string? after)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/events" + query);
-        if (after is not null) request.Headers.Add("Last-Event-ID", after);
+        if (after is not null)
+            request.Headers.Add("Last-Event-ID", after);
         HttpResponseMessage reply = await node.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal("text/event-stream", reply.Content.Headers.ContentType?.MediaType);
         return await reply.Content.ReadAsStreamAsync();
@@ -87,9 +99,12 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         string? type = null;
         while (await reader.ReadLineAsync() is { } line)
         {
-            if (line.StartsWith("id: ", StringComparison.Ordinal)) id = line[4..];
-            if (line.StartsWith("event: ", StringComparison.Ordinal)) type = line[7..];
-            if (line.StartsWith("data: ", StringComparison.Ordinal)) return (id, type, JsonNode.Parse(line[6..])!);
+            if (line.StartsWith("id: ", StringComparison.Ordinal))
+                id = line[4..];
+            if (line.StartsWith("event: ", StringComparison.Ordinal))
+                type = line[7..];
+            if (line.StartsWith("data: ", StringComparison.Ordinal))
+                return (id, type, JsonNode.Parse(line[6..])!);
         }
 
         throw new EndOfStreamException();

@@ -10,12 +10,14 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     public async Task JobsAreFinishedAndTheNextOnesLeased()
     {
         string[] tokens = await TokensAsync("next", 4, """{"payload":"next"}""");
-        Reply reply = await LeaseAsync($$"""
+        Reply reply = await LeaseAsync(
+            $$"""
             {"queues":["next"],"waitMs":60000,"finish":{
               "acks":[{"token":"{{tokens[0]}}","result":{"r" : 1.0} }],
               "nacks":[{"token":"{{tokens[1]}}","delayMs":60000,"error":"no"},{"token":"{{tokens[2]}}","dead":true}],
               "reschedules":[{"token":"{{tokens[3]}}","delayMs":60000}]} }
-            """);
+            """
+        );
         Assert.Equal(["jobs", "results"], reply.Json.AsObject().Select(member => member.Key));
         Assert.Equal("next", Assert.Single(reply.Json["jobs"]!.AsArray())!["payload"]!.GetValue<string>());
         Assert.Equal(tokens.Select(token => $"{token} ok"), Results(reply));
@@ -31,13 +33,21 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     {
         string[] tokens = await TokensAsync("waits", 1);
         using var disconnect = new CancellationTokenSource();
-        using var body = new StringContent($$"""{"queues":["waits"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }""", Encoding.UTF8, "application/json");
+        using var body = new StringContent(
+            $$"""{"queues":["waits"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }""",
+            Encoding.UTF8,
+            "application/json"
+        );
         Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/leases", UriKind.Relative), body, disconnect.Token);
-        while ((await node.Http.GetReplyAsync("/v1/queues/waits")).Json["succeededTotal"]!.GetValue<int>() == 0) await Task.Delay(10);
+        while ((await node.Http.GetReplyAsync("/v1/queues/waits")).Json["succeededTotal"]!.GetValue<int>() == 0)
+            await Task.Delay(10);
         Assert.False(waiting.IsCompleted);
         await disconnect.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        Assert.Equal(["lease_lost"], Statuses(await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{tokens[0]}}"}]}""")));
+        Assert.Equal(
+            ["lease_lost"],
+            Statuses(await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{tokens[0]}}"}]}"""))
+        );
     }
 
     [Theory]
@@ -47,7 +57,8 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     {
         string[] tokens = await TokensAsync($"told-{status}", 2);
         Reply reply = await LeaseAsync(
-            $$"""{"queues":["told-{{status}}"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}],"nacks":[{{nack.Replace("TOKEN", tokens[1], StringComparison.Ordinal)}}]} }""")
+                $$"""{"queues":["told-{{status}}"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}],"nacks":[{{nack.Replace("TOKEN", tokens[1], StringComparison.Ordinal)}}]} }"""
+            )
             .WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Equal(["ok", status], Statuses(reply));
         Assert.Empty(reply.Json["jobs"]!.AsArray());
@@ -84,12 +95,14 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         string[] tokens = await TokensAsync("other", 2, "{}");
         string body = $$"""{"queues":["other"],"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }""";
         Assert.Equal(200, (await LeaseAsync(body, "other")).Status);
-        foreach (string other in new[]
-        {
-            body.Replace(tokens[0], tokens[1], StringComparison.Ordinal),
-            body.Replace("[\"other\"]", "[\"another\"]", StringComparison.Ordinal),
-            """{"queues":["other"]}""",
-        })
+        foreach (
+            string other in new[]
+            {
+                body.Replace(tokens[0], tokens[1], StringComparison.Ordinal),
+                body.Replace("[\"other\"]", "[\"another\"]", StringComparison.Ordinal),
+                """{"queues":["other"]}""",
+            }
+        )
         {
             Reply conflict = await LeaseAsync(other, "other");
             Assert.Equal((409, "idempotency_conflict"), (conflict.Status, conflict.Code));
@@ -104,10 +117,18 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         string[] tokens = await TokensAsync("packed", 1, "{}");
         byte[] body = Pack.Map(
             ("queues", Pack.Array(Pack.Text("packed"))),
-            ("finish", Pack.Map(("acks", Pack.Array(Pack.Map(("token", Pack.Text(tokens[0])), ("result", Pack.Text("[ 1]"))))))));
+            ("finish", Pack.Map(("acks", Pack.Array(Pack.Map(("token", Pack.Text(tokens[0])), ("result", Pack.Text("[ 1]")))))))
+        );
         for (int i = 0; i < 2; i++)
         {
-            Reply reply = await node.Http.SendAsync(HttpMethod.Post, "/v1/leases", body, "application/msgpack", ("Accept", "application/json"), ("Idempotency-Key", "packed"));
+            Reply reply = await node.Http.SendAsync(
+                HttpMethod.Post,
+                "/v1/leases",
+                body,
+                "application/msgpack",
+                ("Accept", "application/json"),
+                ("Idempotency-Key", "packed")
+            );
             Assert.Equal(["ok"], Statuses(reply));
             Assert.Single(reply.Json["jobs"]!.AsArray());
         }
@@ -127,10 +148,21 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         var full = new TestNode(new Dictionary<string, string?> { ["RaftQueue:MaxPendingRequests"] = "16" });
         await full.InitializeAsync();
         string[] tokens = await TokensAsync("busy", 1, "{}", full);
-        Task<Reply>[] waiting = [.. Enumerable.Range(0, 16).Select(i => full.Http.PostAsync("/v1/leases", $$"""{"queues":["empty"],"waitMs":60000,"worker":"idle-{{i}}"}"""))];
-        while ((await full.Http.GetReplyAsync("/v1/leases/waiting")).Text.Split("idle-").Length <= waiting.Length) await Task.Delay(10);
+        Task<Reply>[] waiting =
+        [
+            .. Enumerable
+                .Range(0, 16)
+                .Select(i =>
+                    full.Http.PostAsync("/v1/leases", $$"""{"queues":["empty"],"waitMs":60000,"worker":"idle-{{i}}"}""")
+                ),
+        ];
+        while ((await full.Http.GetReplyAsync("/v1/leases/waiting")).Text.Split("idle-").Length <= waiting.Length)
+            await Task.Delay(10);
         Assert.Equal(503, (await full.Http.PostAsync("/v1/leases", """{"queues":["busy"]}""")).Status);
-        Reply reply = await full.Http.PostAsync("/v1/leases", $$"""{"queues":["busy"],"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }""");
+        Reply reply = await full.Http.PostAsync(
+            "/v1/leases",
+            $$"""{"queues":["busy"],"finish":{"acks":[{"token":"{{tokens[0]}}"}]} }"""
+        );
         Assert.Equal(["ok"], Statuses(reply));
         Assert.Empty(reply.Json["jobs"]!.AsArray());
         Assert.InRange(reply.Json["retryAfterMs"]!.GetValue<int>(), 1, 60_000);
@@ -145,14 +177,16 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         HttpClient http = (other ?? node).Http;
         await http.PostAsync($"/v1/queues/{queue}/jobs", $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", jobs))}}]}""");
         Reply leased = await http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"maxJobs":{{jobs}}}""");
-        if (then is not null) await http.PostAsync($"/v1/queues/{queue}/jobs", then);
+        if (then is not null)
+            await http.PostAsync($"/v1/queues/{queue}/jobs", then);
         return [.. leased.Json["jobs"]!.AsArray().Select(job => job!["lease"]!["token"]!.GetValue<string>())];
     }
 
     private Task<Reply> LeaseAsync(string json, string? key = null) =>
         node.Http.PostAsync("/v1/leases", json, key is null ? [] : [("Idempotency-Key", key)]);
 
-    private static string Token(Reply reply) => Assert.Single(reply.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>();
+    private static string Token(Reply reply) =>
+        Assert.Single(reply.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>();
 
     private static IEnumerable<string> Statuses(Reply reply) => Results(reply).Select(result => result.Split(' ')[1]);
 

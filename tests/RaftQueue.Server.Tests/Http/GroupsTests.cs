@@ -24,7 +24,12 @@ public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AQueueSetsTheGroupConcurrencyAndTheDefaultGroup()
     {
-        Reply put = await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/pairs", """{"groupConcurrency":2,"defaults":{"group":"all"}}"""u8.ToArray(), "application/json");
+        Reply put = await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/pairs",
+            """{"groupConcurrency":2,"defaults":{"group":"all"}}"""u8.ToArray(),
+            "application/json"
+        );
         Assert.Equal(201, put.Status);
         await node.Http.PostAsync("/v1/queues/pairs/jobs", """{"jobs":[{},{},{}]}""");
         JsonArray jobs = Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["pairs"],"maxJobs":10}"""));

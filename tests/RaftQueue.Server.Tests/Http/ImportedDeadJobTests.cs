@@ -9,7 +9,10 @@ public sealed class ImportedDeadJobTests(TestNode node) : IClassFixture<TestNode
     [Fact]
     public async Task AnImportedDeadJobKeepsItsErrorAndCanBeRetried()
     {
-        Reply batch = await node.Http.PostAsync("/v1/queues/old/jobs", """{"jobs":[{"payload":1,"state":"dead","error":"no such host"},{"payload":2}]}""");
+        Reply batch = await node.Http.PostAsync(
+            "/v1/queues/old/jobs",
+            """{"jobs":[{"payload":1,"state":"dead","error":"no such host"},{"payload":2}]}"""
+        );
         Assert.Equal(["dead", "ready"], batch.Json["jobs"]!.AsArray().Select(job => job!["state"]!.GetValue<string>()));
         string id = batch.Json["jobs"]![0]!["id"]!.GetValue<string>();
         JsonNode job = (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Json;

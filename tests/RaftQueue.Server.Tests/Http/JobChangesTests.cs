@@ -10,7 +10,10 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task OmittedFieldsAreUnchanged()
     {
-        string id = await EnqueueAsync("stays", """{"payload":{"a": 1.0},"priority":3,"tags":["x","y"],"delayMs":3600000,"type":"mail"}""");
+        string id = await EnqueueAsync(
+            "stays",
+            """{"payload":{"a": 1.0},"priority":3,"tags":["x","y"],"delayMs":3600000,"type":"mail"}"""
+        );
         JsonObject before = await JobAsync(id);
         Reply changed = await PatchAsync(id, """{"priority":5}""");
         Assert.Equal(200, changed.Status);
@@ -25,23 +28,41 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     public async Task PriorityTimePayloadAndTagsAreChanged()
     {
         string id = await EnqueueAsync("all", """{"payload":1,"tags":["x"]}""");
-        Reply changed = await PatchAsync(id, """{"priority":9,"runAt":"2999-01-01T01:00:00+01:00","payload":{ "b":1.0 },"tags":[]}""");
+        Reply changed = await PatchAsync(
+            id,
+            """{"priority":9,"runAt":"2999-01-01T01:00:00+01:00","payload":{ "b":1.0 },"tags":[]}"""
+        );
         Assert.Equal((200, "scheduled", 9), (changed.Status, Text(changed.Json, "state"), Number(changed.Json, "priority")));
         Assert.Equal("2999-01-01T00:00:00.000Z", Text(changed.Json, "runAt"));
         Assert.Contains("\"payload\":{ \"b\":1.0 },", changed.Text, StringComparison.Ordinal);
         Assert.Empty(changed.Json["tags"]!.AsArray());
         changed = await PatchAsync(id, """{"delayMs":0,"payloadBase64":"AP+A","contentType":"image/png"}""");
-        Assert.Equal(("ready", "AP+A", "image/png"), (Text(changed.Json, "state"), Text(changed.Json, "payloadBase64"), Text(changed.Json, "contentType")));
+        Assert.Equal(
+            ("ready", "AP+A", "image/png"),
+            (Text(changed.Json, "state"), Text(changed.Json, "payloadBase64"), Text(changed.Json, "contentType"))
+        );
         Assert.Equal(9, Number(changed.Json, "priority"));
     }
 
     [Fact]
     public async Task NullResetsAFieldToItsDefault()
     {
-        await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/nulls", """{"defaults":{"priority":4,"tags":["d"]}}"""u8.ToArray(), "application/json");
+        await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/nulls",
+            """{"defaults":{"priority":4,"tags":["d"]}}"""u8.ToArray(),
+            "application/json"
+        );
         string id = await EnqueueAsync("nulls", """{"payload":1,"priority":7,"tags":["x"],"delayMs":3600000}""");
-        Reply changed = await PatchAsync(id, """{"payload":null,"priority":null,"tags":null,"runAt":null}""", "application/merge-patch+json");
-        Assert.Equal(("ready", 4, "d"), (Text(changed.Json, "state"), Number(changed.Json, "priority"), changed.Json["tags"]![0]!.GetValue<string>()));
+        Reply changed = await PatchAsync(
+            id,
+            """{"payload":null,"priority":null,"tags":null,"runAt":null}""",
+            "application/merge-patch+json"
+        );
+        Assert.Equal(
+            ("ready", 4, "d"),
+            (Text(changed.Json, "state"), Number(changed.Json, "priority"), changed.Json["tags"]![0]!.GetValue<string>())
+        );
         Assert.Null(changed.Json["payload"]);
     }
 
@@ -126,15 +147,24 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
         }
     }
 
-    private async Task<string> EnqueueAsync(string queue, string job) => Text((await node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json, "id");
+    private async Task<string> EnqueueAsync(string queue, string job) =>
+        Text((await node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json, "id");
 
     private async Task<JsonObject> JobAsync(string id) => (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Json.AsObject();
 
-    private Task<Reply> PatchAsync(string id, string body, string type = "application/json", long? version = null, string? key = null)
+    private Task<Reply> PatchAsync(
+        string id,
+        string body,
+        string type = "application/json",
+        long? version = null,
+        string? key = null
+    )
     {
         var headers = new List<(string, string)>();
-        if (version is { } number) headers.Add(("If-Match", number.ToString(CultureInfo.InvariantCulture)));
-        if (key is not null) headers.Add(("Idempotency-Key", key));
+        if (version is { } number)
+            headers.Add(("If-Match", number.ToString(CultureInfo.InvariantCulture)));
+        if (key is not null)
+            headers.Add(("Idempotency-Key", key));
         return node.Http.SendAsync(HttpMethod.Patch, $"/v1/jobs/{id}", Encoding.UTF8.GetBytes(body), type, [.. headers]);
     }
 

@@ -9,7 +9,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task JobsAreListedOldestFirstWithPayload()
     {
-        for (int i = 0; i < 5; i++) await node.Http.PostAsync("/v1/queues/ordered/jobs", $$"""{"payload":{{i}},"priority":{{i}}}""");
+        for (int i = 0; i < 5; i++)
+            await node.Http.PostAsync("/v1/queues/ordered/jobs", $$"""{"payload":{{i}},"priority":{{i}}}""");
         Reply reply = await node.Http.GetReplyAsync("/v1/jobs?queue=ordered");
         Assert.Equal(200, reply.Status);
         Assert.Equal([0, 1, 2, 3, 4], reply.Json["jobs"]!.AsArray().Select(job => job!["payload"]!.GetValue<int>()));
@@ -20,12 +21,15 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task EveryFilterIsApplied()
     {
-        await node.Http.PostAsync("/v1/queues/what/jobs", """
+        await node.Http.PostAsync(
+            "/v1/queues/what/jobs",
+            """
             {"jobs":[
                 {"payload":1,"type":"mail","tags":["eu","vip"],"unique":{"key":"k1"}},
                 {"payload":2,"type":"mail","tags":["eu"],"delayMs":600000},
                 {"payload":3,"type":"sms","tags":["us","vip"]}]}
-            """);
+            """
+        );
         await node.Http.PostAsync("/v1/queues/what-runs/jobs", """{"payload":4}""");
         await node.Http.PostAsync("/v1/leases", """{"queues":["what-runs"],"worker":"host-7"}""");
 
@@ -43,7 +47,10 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task RetryingJobsAreDistinguishedFromOtherScheduledJobs()
     {
-        await node.Http.PostAsync("/v1/queues/retrying/jobs", """{"jobs":[{"payload":1},{"payload":2},{"payload":3,"delayMs":600000}]}""");
+        await node.Http.PostAsync(
+            "/v1/queues/retrying/jobs",
+            """{"jobs":[{"payload":1},{"payload":2},{"payload":3,"delayMs":600000}]}"""
+        );
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["retrying"]}""");
         JsonNode token = leased.Json["jobs"]![0]!["lease"]!["token"]!;
         await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","delayMs":600000}]}""");
@@ -55,25 +62,36 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_retrying_jobs{queue=\"retrying\"} 1\n");
 
         await node.Http.PostAsync("/v1/jobs/bulk", """{"filter":{"queue":"retrying","retrying":true},"action":"cancel"}""");
-        while (await ListPayloadsAsync("queue=retrying&retrying=true") != "") await Task.Delay(10);
+        while (await ListPayloadsAsync("queue=retrying&retrying=true") != "")
+            await Task.Delay(10);
         Assert.Equal("2, 3", await ListPayloadsAsync("queue=retrying&state=scheduled&state=ready"));
     }
 
     [Fact]
     public async Task JobsContainOnlyTheRequestedFields()
     {
-        await node.Http.PostAsync("/v1/queues/fields/jobs", """
+        await node.Http.PostAsync(
+            "/v1/queues/fields/jobs",
+            """
             {"jobs":[{"payload":{"a":1.0},"type":"mail","headers":{"h":"1"},"tags":["t"]},{"payloadBase64":"AQI=","contentType":"image/png"}]}
-            """);
+            """
+        );
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["fields"],"worker":"w"}""");
-        await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{leased.Json["jobs"]![0]!["lease"]!["token"]}}","result":[true]}]}""");
+        await node.Http.PostAsync(
+            "/v1/leases/ack",
+            $$"""{"acks":[{"token":"{{leased.Json["jobs"]![0]!["lease"]!["token"]}}","result":[true]}]}"""
+        );
 
         Assert.Equal(["id queue type state", "id queue state"], await MembersAsync("id,queue,state,type,error"));
         Assert.Equal(["id", "id"], await MembersAsync(""));
         string[] all = ["id tags headers payload result attempts", "id tags headers payloadBase64 contentType attempts"];
         Assert.Equal(all, await MembersAsync("payload,headers,tags,result,attempts"));
         Assert.Equal(["id payloadPreview", "id contentType"], await MembersAsync("payloadPreview,contentType"));
-        Assert.DoesNotContain("payloadPreview", (await node.Http.GetReplyAsync("/v1/jobs?queue=fields")).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "payloadPreview",
+            (await node.Http.GetReplyAsync("/v1/jobs?queue=fields")).Text,
+            StringComparison.Ordinal
+        );
 
         async Task<IEnumerable<string>> MembersAsync(string fields)
         {
@@ -89,7 +107,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     public async Task OmittedFieldsDoNotCountTowardThePageSize()
     {
         string text = string.Concat(Enumerable.Repeat("é", 200_000));
-        for (int i = 0; i < 5; i++) await node.Http.PostAsync("/v1/queues/large/jobs", $$"""{"payload":"{{text}}"}""");
+        for (int i = 0; i < 5; i++)
+            await node.Http.PostAsync("/v1/queues/large/jobs", $$"""{"payload":"{{text}}"}""");
         Assert.Equal(3, (await node.Http.GetReplyAsync("/v1/jobs?queue=large")).Json["jobs"]!.AsArray().Count);
         JsonArray jobs = (await node.Http.GetReplyAsync("/v1/jobs?queue=large&fields=payloadPreview")).Json["jobs"]!.AsArray();
         Assert.Equal(5, jobs.Count);
@@ -123,9 +142,14 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         List<int> kept = [];
         for (int i = 0; i < 60; i++)
         {
-            Reply put = await node.Http.PostAsync("/v1/queues/paged/jobs", $$"""{"payload":{{i}},"tags":["{{(i % 3 == 0 ? "gone" : "kept")}}"]}""");
-            if (i % 3 != 0) kept.Add(i);
-            else if (i % 2 == 0) await node.Http.SendAsync(new HttpRequestMessage(HttpMethod.Delete, $"/v1/jobs/{put.Json["id"]}"));
+            Reply put = await node.Http.PostAsync(
+                "/v1/queues/paged/jobs",
+                $$"""{"payload":{{i}},"tags":["{{(i % 3 == 0 ? "gone" : "kept")}}"]}"""
+            );
+            if (i % 3 != 0)
+                kept.Add(i);
+            else if (i % 2 == 0)
+                await node.Http.SendAsync(new HttpRequestMessage(HttpMethod.Delete, $"/v1/jobs/{put.Json["id"]}"));
         }
 
         var listed = new List<int>();
@@ -133,14 +157,16 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         int pages = 0;
         do
         {
-            Reply page = await node.Http.GetReplyAsync("/v1/jobs?queue=paged&tag=kept&limit=7" + (cursor is null ? "" : "&cursor=" + cursor));
+            Reply page = await node.Http.GetReplyAsync(
+                "/v1/jobs?queue=paged&tag=kept&limit=7" + (cursor is null ? "" : "&cursor=" + cursor)
+            );
             listed.AddRange(page.Json["jobs"]!.AsArray().Select(job => job!["payload"]!.GetValue<int>()));
             cursor = page.Json["next"]?.GetValue<string>();
-            if (cursor is not null) Assert.Matches("^[A-Za-z0-9._~-]+$", cursor);
+            if (cursor is not null)
+                Assert.Matches("^[A-Za-z0-9._~-]+$", cursor);
             await node.Http.PostAsync("/v1/queues/paged/jobs", """{"payload":1000,"tags":["later"]}""");
             pages++;
-        }
-        while (cursor is not null);
+        } while (cursor is not null);
         Assert.Equal(kept, listed);
         Assert.Equal((kept.Count + 6) / 7, pages);
     }
@@ -148,7 +174,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task JobsCanBeListedNewestFirst()
     {
-        for (int i = 0; i < 7; i++) await node.Http.PostAsync("/v1/queues/newest/jobs", $$"""{"payload":{{i}}}""");
+        for (int i = 0; i < 7; i++)
+            await node.Http.PostAsync("/v1/queues/newest/jobs", $$"""{"payload":{{i}}}""");
         Assert.Equal("6, 5, 4, 3, 2, 1, 0", await ListPayloadsAsync("queue=newest&order=newest"));
         Reply first = await node.Http.GetReplyAsync("/v1/jobs?queue=newest&order=newest&limit=3");
         await node.Http.PostAsync("/v1/queues/newest/jobs", """{"payload":7}""");
@@ -164,7 +191,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     {
         const int Jobs = 66_000;
         string batch = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("""{"payload":1}""", 1000))}}]}""";
-        for (int i = 0; i < Jobs / 1000; i++) Assert.Equal(201, (await node.Http.PostAsync($"/v1/queues/long-{order}/jobs", batch)).Status);
+        for (int i = 0; i < Jobs / 1000; i++)
+            Assert.Equal(201, (await node.Http.PostAsync($"/v1/queues/long-{order}/jobs", batch)).Status);
         int listed = 0;
         string? cursor = "";
         while (cursor is not null)

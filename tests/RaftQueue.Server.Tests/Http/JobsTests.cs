@@ -13,7 +13,9 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     public async Task TheEnqueueResponseOmitsPayloadTagsAndHeaders()
     {
         Reply reply = await node.Http.PostAsync(
-            "/v1/queues/one/jobs", """{"payload":{"a":1},"type":"mail","source":"billing 3.2","priority":3,"tags":["x"],"headers":{"h":"v"}}""");
+            "/v1/queues/one/jobs",
+            """{"payload":{"a":1},"type":"mail","source":"billing 3.2","priority":3,"tags":["x"],"headers":{"h":"v"}}"""
+        );
         Assert.Equal(201, reply.Status);
         Assert.Equal("application/json", reply.Message.Content.Headers.ContentType!.MediaType);
         string id = reply.Json["id"]!.GetValue<string>();
@@ -21,12 +23,31 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal($"/v1/jobs/{id}", reply.Message.Headers.Location!.OriginalString);
         Assert.Matches("^0:[0-9]+$", reply.Header("RaftQueue-Index")!);
         JsonObject job = reply.Json.AsObject();
-        Assert.Equal(("one", "mail", "ready", 3), (Text(job, "queue"), Text(job, "type"), Text(job, "state"), Number(job, "priority")));
+        Assert.Equal(
+            ("one", "mail", "ready", 3),
+            (Text(job, "queue"), Text(job, "type"), Text(job, "state"), Number(job, "priority"))
+        );
         Assert.Equal("billing 3.2", Text(job, "source"));
         Assert.Equal((0, 25, 0), (Number(job, "attempt"), Number(job, "maxAttempts"), Number(job, "runs")));
         Assert.True(Number(job, "version") >= 0);
         Assert.Matches(@"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$", Text(job, "createdAt"));
-        foreach (string absent in new[] { "payload", "tags", "headers", "reason", "startedAt", "finishedAt", "group", "uniqueKey", "result", "error", "lease", "duplicate" })
+        foreach (
+            string absent in new[]
+            {
+                "payload",
+                "tags",
+                "headers",
+                "reason",
+                "startedAt",
+                "finishedAt",
+                "group",
+                "uniqueKey",
+                "result",
+                "error",
+                "lease",
+                "duplicate",
+            }
+        )
             Assert.False(job.ContainsKey(absent), absent);
         Assert.Empty(job["attempts"]!.AsArray());
     }
@@ -73,7 +94,9 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     public async Task ABatchResponsePreservesTheRequestOrder()
     {
         Reply reply = await node.Http.PostAsync(
-            "/v1/queues/batch/jobs", """{"jobs":[{"payload":1},{"delayMs":60000},{"unique":{"key":"k"}},{"unique":{"key":"k"}}]}""");
+            "/v1/queues/batch/jobs",
+            """{"jobs":[{"payload":1},{"delayMs":60000},{"unique":{"key":"k"}},{"unique":{"key":"k"}}]}"""
+        );
         Assert.True(reply.Status == 201, reply.Text);
         JsonArray jobs = reply.Json["jobs"]!.AsArray();
         Assert.Equal(["ready", "scheduled", "ready", "ready"], jobs.Select(job => Text(job!, "state")));
@@ -88,7 +111,9 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     {
         await node.Http.PostAsync("/v1/queues/refuse/jobs", """{"unique":{"key":"k"}}""");
         Reply reply = await node.Http.PostAsync(
-            "/v1/queues/refuse/jobs", """{"jobs":[{},{"unique":{"key":"k","onConflict":"reject"}},{"unique":{"key":"k","onConflict":"reject"}}]}""");
+            "/v1/queues/refuse/jobs",
+            """{"jobs":[{},{"unique":{"key":"k","onConflict":"reject"}},{"unique":{"key":"k","onConflict":"reject"}}]}"""
+        );
         Assert.Equal((409, "unique_conflict"), (reply.Status, reply.Code));
         Assert.Equal(["/jobs/1/unique", "/jobs/2/unique"], reply.Pointers);
         Assert.NotNull(reply.Header("RaftQueue-Index"));
@@ -109,7 +134,10 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
         Assert.False(again.Json.AsObject().ContainsKey("replaced"));
         Reply rejected = await node.Http.PostAsync("/v1/queues/unique/jobs", """{"unique":{"key":"k","onConflict":"reject"}}""");
         Assert.Equal((409, "unique_conflict", id), (rejected.Status, rejected.Code, Text(rejected.Json, "jobId")));
-        Reply replaced = await node.Http.PostAsync("/v1/queues/unique/jobs", """{"payload":3,"unique":{"key":"k","onConflict":"replace"}}""");
+        Reply replaced = await node.Http.PostAsync(
+            "/v1/queues/unique/jobs",
+            """{"payload":3,"unique":{"key":"k","onConflict":"replace"}}"""
+        );
         Assert.Equal((200, true), (replaced.Status, replaced.Json["replaced"]!.GetValue<bool>()));
         Assert.Equal(3, (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Json["payload"]!.GetValue<int>());
     }
@@ -138,7 +166,8 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
         {
             Reply reply = await node.Http.SendAsync(method, $"/v1/jobs/{id}", null, null);
             Assert.Equal((404, "job_not_found"), (reply.Status, reply.Code));
-            if (decided) Assert.NotNull(reply.Header("RaftQueue-Index"));
+            if (decided)
+                Assert.NotNull(reply.Header("RaftQueue-Index"));
         }
     }
 
@@ -158,7 +187,9 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
     {
         const string Never = "9999-12-31T23:59:59.000Z";
         Reply put = await node.Http.PostAsync(
-            "/v1/queues/never/jobs", """{"runAt":"9999-12-31T23:59:59Z","expireAfterMs":3155760000000,"keepMs":3155760000000}""");
+            "/v1/queues/never/jobs",
+            """{"runAt":"9999-12-31T23:59:59Z","expireAfterMs":3155760000000,"keepMs":3155760000000}"""
+        );
         Assert.Equal((201, "scheduled", Never), (put.Status, Text(put.Json, "state"), Text(put.Json, "runAt")));
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["never"],"pullAheadMs":3155760000000}""");
         Assert.Empty(leased.Json["jobs"]!.AsArray());
@@ -185,7 +216,13 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
         Reply put = await node.Http.PostAsync("/v1/queues/version/jobs", "{}");
         string path = $"/v1/jobs/{Text(put.Json, "id")}";
         long version = Number(put.Json, "version");
-        Reply other = await node.Http.SendAsync(HttpMethod.Delete, path, null, null, ("If-Match", (version + 1).ToString(CultureInfo.InvariantCulture)));
+        Reply other = await node.Http.SendAsync(
+            HttpMethod.Delete,
+            path,
+            null,
+            null,
+            ("If-Match", (version + 1).ToString(CultureInfo.InvariantCulture))
+        );
         Assert.Equal((412, "version_mismatch"), (other.Status, other.Code));
         Assert.Equal(400, (await node.Http.SendAsync(HttpMethod.Delete, path, null, null, ("If-Match", "abc"))).Status);
         Reply same = await node.Http.SendAsync(HttpMethod.Delete, path, null, null, ("If-Match", $"\"{version}\""));
@@ -199,11 +236,17 @@ public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["ask"],"worker":"w"}""");
         JsonNode job = leased.Json["jobs"]![0]!;
         Reply cancel = await node.Http.SendAsync(HttpMethod.Delete, $"/v1/jobs/{Text(job, "id")}", null, null);
-        Assert.Equal((200, "leased", true), (cancel.Status, Text(cancel.Json, "state"), cancel.Json["cancelRequested"]!.GetValue<bool>()));
+        Assert.Equal(
+            (200, "leased", true),
+            (cancel.Status, Text(cancel.Json, "state"), cancel.Json["cancelRequested"]!.GetValue<bool>())
+        );
         Assert.Equal("w", Text(cancel.Json["lease"]!, "worker"));
         Assert.False(cancel.Json["lease"]!.AsObject().ContainsKey("token"));
         string token = Text(job["lease"]!, "token");
-        Reply extended = await node.Http.PostAsync("/v1/leases/extend", $$"""{"extends":[{"token":"{{token}}","leaseMs":60000}]}""");
+        Reply extended = await node.Http.PostAsync(
+            "/v1/leases/extend",
+            $$"""{"extends":[{"token":"{{token}}","leaseMs":60000}]}"""
+        );
         Assert.True(extended.Json["results"]![0]!["cancelRequested"]!.GetValue<bool>());
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
         Reply late = await node.Http.SendAsync(HttpMethod.Delete, $"/v1/jobs/{Text(job, "id")}", null, null);

@@ -63,8 +63,13 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Empty(await IdleAsync());
     }
 
-    private async Task<string[]> IdleAsync() => [.. (await node.Http.GetReplyAsync("/v1/leases/waiting")).Json["workers"]!.AsArray()
-        .Select(worker => worker!.ToJsonString()).Where(worker => worker.Contains("idle", StringComparison.Ordinal))];
+    private async Task<string[]> IdleAsync() =>
+        [
+            .. (await node.Http.GetReplyAsync("/v1/leases/waiting")).Json["workers"]!
+                .AsArray()
+                .Select(worker => worker!.ToJsonString())
+                .Where(worker => worker.Contains("idle", StringComparison.Ordinal)),
+        ];
 
     [Theory]
     [InlineData(null)]
@@ -74,10 +79,16 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         using (var disconnect = new CancellationTokenSource())
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri("/v1/leases", UriKind.Relative));
-            request.Content = new StringContent($$"""{"queues":["leave{{key}}"],"waitMs":60000,"leaseMs":3600000}""", Encoding.UTF8, "application/json");
-            if (key is not null) request.Headers.Add("Idempotency-Key", key);
+            request.Content = new StringContent(
+                $$"""{"queues":["leave{{key}}"],"waitMs":60000,"leaseMs":3600000}""",
+                Encoding.UTF8,
+                "application/json"
+            );
+            if (key is not null)
+                request.Headers.Add("Idempotency-Key", key);
             Task<HttpResponseMessage> waiting = node.Http.SendAsync(request, disconnect.Token);
-            while (node.Host.RequestsInFlight < 1) await Task.Delay(10);
+            while (node.Host.RequestsInFlight < 1)
+                await Task.Delay(10);
             await disconnect.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
@@ -96,9 +107,14 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Task<Reply> repeat = node.Http.PostAsync("/v1/leases", body, ("Idempotency-Key", "stays"));
         using (RawConnection first = await RawConnection.OpenAsync(node.Host.Address))
         {
-            await first.SendAsync(Encoding.ASCII.GetBytes(
-                $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: stays\r\nContent-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
-            while (node.Host.RequestsInFlight < 2) await Task.Delay(10);
+            await first.SendAsync(
+                Encoding.ASCII.GetBytes(
+                    $"POST /v1/leases HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: stays\r\nContent-Type: "
+                        + $"application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
+                )
+            );
+            while (node.Host.RequestsInFlight < 2)
+                await Task.Delay(10);
         }
 
         await Eventually.TrueAsync(() => node.Host.RequestsInFlight <= 1);
@@ -119,14 +135,16 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task QueuesWithWeightsShareTheRequests()
     {
-        foreach (string queue in new[] { "share-a", "share-b" }) await EnqueueAsync(queue, $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{}", 40))}]}}");
+        foreach (string queue in new[] { "share-a", "share-b" })
+            await EnqueueAsync(queue, $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{}", 40))}]}}");
         var leased = new List<string>();
         do
         {
-            Reply reply = await LeaseAsync("""{"queues":[{"name":"share-a","weight":3},{"name":"share-b","weight":1}],"maxJobs":2}""");
+            Reply reply = await LeaseAsync(
+                """{"queues":[{"name":"share-a","weight":3},{"name":"share-b","weight":1}],"maxJobs":2}"""
+            );
             leased.AddRange(reply.Json["jobs"]!.AsArray().Select(job => job!["queue"]!.GetValue<string>()));
-        }
-        while (leased.Count < 80);
+        } while (leased.Count < 80);
         Assert.InRange(leased.Take(40).Count(queue => queue == "share-a"), 26, 34);
         Assert.Equal(40, leased.Count(queue => queue == "share-b")); // gets every request once the other queue is empty
     }
@@ -165,7 +183,10 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         List<string> ids = [.. leased.Json["jobs"]!.AsArray().Select(job => job!["id"]!.GetValue<string>())];
         string never = tokens[0].Split('.')[0] + ".v";
 
-        Reply ack = await VerbAsync("ack", $$"""{"acks":[{"token":"{{tokens[0]}}","result":{"r" : 1.0} },{"token":"{{never}}"},{"token":"garbage"}]}""");
+        Reply ack = await VerbAsync(
+            "ack",
+            $$"""{"acks":[{"token":"{{tokens[0]}}","result":{"r" : 1.0} },{"token":"{{never}}"},{"token":"garbage"}]}"""
+        );
         Assert.Equal(["ok", "lease_lost", "lease_lost"], Statuses(ack));
         Assert.Equal(tokens[0], ack.Json["results"]![0]!["token"]!.GetValue<string>());
         Assert.NotNull(ack.Header("RaftQueue-Index"));
@@ -180,29 +201,50 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
 
         string long4K = new('e', 5000);
         Reply nack = await VerbAsync(
-            "nack", $$"""{"nacks":[{"token":"{{tokens[1]}}","error":"{{long4K}}","delayMs":60000},{"token":"{{tokens[2]}}","dead":true,"error":"no"}]}""");
+            "nack",
+            $$"""{"nacks":[{"token":"{{tokens[1]}}","error":"{{long4K}}","delayMs":60000},{"token":"{{tokens[2]}}","dead":true,"error":"no"}]}"""
+        );
         Assert.Equal(["ok", "ok"], Statuses(nack));
         Reply failed = await node.Http.GetReplyAsync($"/v1/jobs/{ids[1]}");
-        Assert.Equal(("scheduled", 4096), (failed.Json["state"]!.GetValue<string>(), failed.Json["error"]!.GetValue<string>().Length));
+        Assert.Equal(
+            ("scheduled", 4096),
+            (failed.Json["state"]!.GetValue<string>(), failed.Json["error"]!.GetValue<string>().Length)
+        );
         Assert.Equal("dead", (await node.Http.GetReplyAsync($"/v1/jobs/{ids[2]}")).Json["state"]!.GetValue<string>());
 
-        Reply extend = await VerbAsync("extend", $$"""{"extends":[{"token":"{{tokens[3]}}","leaseMs":600000,"progress":{"done" : 5} },{"token":"{{never}}","leaseMs":1000}]}""");
+        Reply extend = await VerbAsync(
+            "extend",
+            $$"""{"extends":[{"token":"{{tokens[3]}}","leaseMs":600000,"progress":{"done" : 5} },{"token":"{{never}}","leaseMs":1000}]}"""
+        );
         Assert.Equal(["ok", "lease_lost"], Statuses(extend));
         Assert.InRange(extend.Json["results"]![0]!["remainingMs"]!.GetValue<long>(), 599_000, 600_000);
         Assert.EndsWith("Z", extend.Json["results"]![0]!["expiresAt"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.False(extend.Json["results"]![1]!.AsObject().ContainsKey("expiresAt"));
-        Assert.Contains("\"progress\":{\"done\" : 5}", (await node.Http.GetReplyAsync($"/v1/jobs/{ids[3]}")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"progress\":{\"done\" : 5}",
+            (await node.Http.GetReplyAsync($"/v1/jobs/{ids[3]}")).Text,
+            StringComparison.Ordinal
+        );
 
         Assert.Equal(["ok"], Statuses(await VerbAsync("release", $$"""{"releases":[{"token":"{{tokens[4]}}"}]}""")));
         Reply released = await node.Http.GetReplyAsync($"/v1/jobs/{ids[4]}");
         Assert.Equal(("ready", 0), (released.Json["state"]!.GetValue<string>(), released.Json["attempt"]!.GetValue<int>()));
 
         Reply again = await VerbAsync(
-            "reschedule", $$"""{"reschedules":[{"token":"{{tokens[5]}}","delayMs":60000,"payload":[ 2 ],"priority":4}]}""");
+            "reschedule",
+            $$"""{"reschedules":[{"token":"{{tokens[5]}}","delayMs":60000,"payload":[ 2 ],"priority":4}]}"""
+        );
         Assert.Equal(["ok"], Statuses(again));
         Reply moved = await node.Http.GetReplyAsync($"/v1/jobs/{ids[5]}");
-        Assert.Equal(("scheduled", 1, 0, 4), (
-            moved.Json["state"]!.GetValue<string>(), moved.Json["runs"]!.GetValue<int>(), moved.Json["attempt"]!.GetValue<int>(), moved.Json["priority"]!.GetValue<int>()));
+        Assert.Equal(
+            ("scheduled", 1, 0, 4),
+            (
+                moved.Json["state"]!.GetValue<string>(),
+                moved.Json["runs"]!.GetValue<int>(),
+                moved.Json["attempt"]!.GetValue<int>(),
+                moved.Json["priority"]!.GetValue<int>()
+            )
+        );
         Assert.Contains("\"payload\":[ 2 ]", moved.Text, StringComparison.Ordinal);
     }
 
@@ -212,7 +254,10 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         await EnqueueAsync("bounds", """{"jobs":[{},{}]}""");
         Reply leased = await LeaseAsync("""{"queues":["bounds"],"maxJobs":2}""");
         List<string> tokens = [.. leased.Json["jobs"]!.AsArray().Select(job => job!["lease"]!["token"]!.GetValue<string>())];
-        Reply reply = await VerbAsync("extend", $$"""{"extends":[{"token":"{{tokens[0]}}","leaseMs":1},{"token":"{{tokens[1]}}","leaseMs":1000}]}""");
+        Reply reply = await VerbAsync(
+            "extend",
+            $$"""{"extends":[{"token":"{{tokens[0]}}","leaseMs":1},{"token":"{{tokens[1]}}","leaseMs":1000}]}"""
+        );
         Assert.Equal(["invalid", "ok"], Statuses(reply));
         Assert.Equal("invalid_request", reply.Json["results"]![0]!["code"]!.GetValue<string>());
         Assert.NotEmpty(reply.Json["results"]![0]!["detail"]!.GetValue<string>());
@@ -221,11 +266,20 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task MessagePackIsSupportedInRequestsAndResponses()
     {
-        byte[] put = Pack.Map(("jobs", Pack.Array(Pack.Map(("payload", Pack.Text("{ \"a\":1.0}"))), Pack.Map(("payloadBytes", Pack.Binary([0, 255]))))));
+        byte[] put = Pack.Map(
+            (
+                "jobs",
+                Pack.Array(Pack.Map(("payload", Pack.Text("{ \"a\":1.0}"))), Pack.Map(("payloadBytes", Pack.Binary([0, 255]))))
+            )
+        );
         Reply reply = await node.Http.SendAsync(HttpMethod.Post, "/v1/queues/pack/jobs", put, "application/msgpack");
         Assert.Equal((201, "application/msgpack"), (reply.Status, reply.Message.Content.Headers.ContentType!.MediaType));
         Reply leased = await node.Http.SendAsync(
-            HttpMethod.Post, "/v1/leases", Pack.Map(("queues", Pack.Array(Pack.Text("pack"))), ("maxJobs", Pack.Integer(2))), "application/msgpack");
+            HttpMethod.Post,
+            "/v1/leases",
+            Pack.Map(("queues", Pack.Array(Pack.Text("pack"))), ("maxJobs", Pack.Integer(2))),
+            "application/msgpack"
+        );
         object? read = Unpack.Read(leased.Body);
         var jobs = (List<object?>)((Dictionary<string, object?>)read!)["jobs"]!;
         var first = (Dictionary<string, object?>)jobs[0]!;
@@ -234,8 +288,12 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(new byte[] { 0, 255 }, (byte[])second["payloadBytes"]!);
         string token = (string)((Dictionary<string, object?>)first["lease"]!)["token"]!;
         Reply acked = await node.Http.SendAsync(
-            HttpMethod.Post, "/v1/leases/ack",
-            Pack.Map(("acks", Pack.Array(Pack.Map(("token", Pack.Text(token)), ("result", Pack.Text("[ 1]")))))), "application/msgpack", ("Accept", "application/json"));
+            HttpMethod.Post,
+            "/v1/leases/ack",
+            Pack.Map(("acks", Pack.Array(Pack.Map(("token", Pack.Text(token)), ("result", Pack.Text("[ 1]")))))),
+            "application/msgpack",
+            ("Accept", "application/json")
+        );
         Assert.Equal(["ok"], Statuses(acked));
         Reply got = await node.Http.GetReplyAsync($"/v1/jobs/{first["id"]}");
         Assert.Contains("\"result\":[ 1]", got.Text, StringComparison.Ordinal);

@@ -58,7 +58,12 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"rate":{"permits":1,"perMs":1,"burst":"a"}}""", "/rate/burst")]
     public async Task AnErrorPointsToTheInvalidLimit(string settings, string pointer)
     {
-        Reply reply = await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/wrong", Encoding.UTF8.GetBytes(settings), "application/json");
+        Reply reply = await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/wrong",
+            Encoding.UTF8.GetBytes(settings),
+            "application/json"
+        );
         Assert.Equal((400, "invalid_request"), (reply.Status, reply.Code));
         Assert.Equal([pointer], reply.Pointers);
     }
@@ -91,7 +96,10 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     public async Task WithOnFullWaitAnEnqueueWaitsForCapacity()
     {
         await PutAsync("patient", """{"maxJobs":2,"onFull":"wait"}""");
-        Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=0", """{"jobs":[{},{"unique":{"key":"k"}}]}""")).Status);
+        Assert.Equal(
+            201,
+            (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=0", """{"jobs":[{},{"unique":{"key":"k"}}]}""")).Status
+        );
         Task<Reply> waiting = node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"jobs":[{},{}]}""");
         foreach (string now in new[] { "?waitMs=0", "?waitMs=100" })
         {
@@ -103,7 +111,10 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
 
         // A batch that can never fit and a request that creates no new job both return without waiting.
         Assert.Equal(429, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"jobs":[{},{},{}]}""")).Status);
-        Assert.Equal(200, (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"unique":{"key":"k"}}""")).Status);
+        Assert.Equal(
+            200,
+            (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"unique":{"key":"k"}}""")).Status
+        );
         Assert.Equal(["?waitMs"], (await node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60001", "{}")).Pointers);
         foreach (JsonNode? job in Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["patient"],"maxJobs":10}""")))
         {
@@ -123,8 +134,13 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         using (var disconnect = new CancellationTokenSource())
         {
             using var body = new StringContent("{}", Encoding.UTF8, "application/json");
-            Task<HttpResponseMessage> waiting = node.Http.PostAsync(new Uri("/v1/queues/left/jobs?waitMs=60000", UriKind.Relative), body, disconnect.Token);
-            while (node.Host.RequestsInFlight < 1) await Task.Delay(10);
+            Task<HttpResponseMessage> waiting = node.Http.PostAsync(
+                new Uri("/v1/queues/left/jobs?waitMs=60000", UriKind.Relative),
+                body,
+                disconnect.Token
+            );
+            while (node.Host.RequestsInFlight < 1)
+                await Task.Delay(10);
             await disconnect.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
@@ -145,11 +161,24 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         await PutAsync("large", """{"maxJobs":1,"onFull":"wait"}""");
         await node.Http.PostAsync("/v1/queues/large/jobs", "{}");
         string body = $"{{\"payload\":\"{new string('x', 1_000_000)}\"}}";
-        List<Task<Reply>> waiting = [.. Enumerable.Range(0, 60).Select(_ => node.Http.PostAsync("/v1/queues/large/jobs?waitMs=60000", body))];
+        List<Task<Reply>> waiting =
+        [
+            .. Enumerable.Range(0, 60).Select(_ => node.Http.PostAsync("/v1/queues/large/jobs?waitMs=60000", body)),
+        ];
         Reply refused = await await Task.WhenAny(waiting);
         Assert.Equal((429, "queue_full"), (refused.Status, refused.Code));
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/other/jobs", body)).Status);
-        Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/large", "{\"onFull\":null}"u8.ToArray(), "application/json")).Status);
+        Assert.Equal(
+            200,
+            (
+                await node.Http.SendAsync(
+                    HttpMethod.Patch,
+                    "/v1/queues/large",
+                    "{\"onFull\":null}"u8.ToArray(),
+                    "application/json"
+                )
+            ).Status
+        );
         // Resuming all of them concurrently may overload the node, so 503 is also acceptable.
         Assert.All(await Task.WhenAll(waiting), reply => Assert.True(reply.Status is 429 or 503, reply.Text));
     }
@@ -181,7 +210,8 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal((204, 0), (done.Status, done.Body.Length));
         Assert.NotNull(done.Header("RaftQueue-Index"));
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/queues/gone")).Status);
-        foreach (JsonNode? job in two.Json["jobs"]!.AsArray()) Assert.Equal(404, (await node.Http.GetReplyAsync($"/v1/jobs/{job!["id"]}")).Status);
+        foreach (JsonNode? job in two.Json["jobs"]!.AsArray())
+            Assert.Equal(404, (await node.Http.GetReplyAsync($"/v1/jobs/{job!["id"]}")).Status);
         Reply late = await node.Http.PostAsync("/v1/leases/ack", $$$"""{"acks":[{"token":"{{{leased["lease"]!["token"]}}}"}]}""");
         Assert.Equal("lease_lost", late.Json["results"]![0]!["status"]!.GetValue<string>());
     }
@@ -190,12 +220,21 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
 
     private async Task PutAsync(string queue, string settings)
     {
-        Reply reply = await node.Http.SendAsync(HttpMethod.Put, $"/v1/queues/{queue}", Encoding.UTF8.GetBytes(settings), "application/json");
+        Reply reply = await node.Http.SendAsync(
+            HttpMethod.Put,
+            $"/v1/queues/{queue}",
+            Encoding.UTF8.GetBytes(settings),
+            "application/json"
+        );
         Assert.True(reply.Status == 201, reply.Text);
     }
 
     private async Task AckAsync(JsonNode job) =>
-        Assert.Equal(200, (await node.Http.PostAsync("/v1/leases/ack", $$$"""{"acks":[{"token":"{{{job["lease"]!["token"]}}}"}]}""")).Status);
+        Assert.Equal(
+            200,
+            (await node.Http.PostAsync("/v1/leases/ack", $$$"""{"acks":[{"token":"{{{job["lease"]!["token"]}}}"}]}""")).Status
+        );
 
-    private static JsonArray Jobs(Reply reply) => reply.Status == 200 ? reply.Json["jobs"]!.AsArray() : throw new InvalidOperationException(reply.Text);
+    private static JsonArray Jobs(Reply reply) =>
+        reply.Status == 200 ? reply.Json["jobs"]!.AsArray() : throw new InvalidOperationException(reply.Text);
 }

@@ -18,8 +18,14 @@ public sealed class LongRepliesTests : IAsyncLifetime
         const int jobs = 60;
         string tag = new('\u0001', 60);
         string[] tags = [.. Enumerable.Range(10, 89).Select(i => $"{i}{tag}")];
-        var job = new JsonObject { ["payload"] = 1, ["headers"] = new JsonObject { ["h"] = new string('\u0001', 4_000) }, ["tags"] = new JsonArray([.. tags.Select(one => (JsonNode)one)]) };
-        for (int i = 0; i < jobs; i++) Assert.Equal(201, (await _node.Http.PostAsync("/v1/queues/q/jobs", job.ToJsonString())).Status);
+        var job = new JsonObject
+        {
+            ["payload"] = 1,
+            ["headers"] = new JsonObject { ["h"] = new string('\u0001', 4_000) },
+            ["tags"] = new JsonArray([.. tags.Select(one => (JsonNode)one)]),
+        };
+        for (int i = 0; i < jobs; i++)
+            Assert.Equal(201, (await _node.Http.PostAsync("/v1/queues/q/jobs", job.ToJsonString())).Status);
         using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/leases")
         {
             Content = new StringContent("""{"queues":["q"],"maxJobs":100}""", Encoding.UTF8, "application/json"),

@@ -31,22 +31,33 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
                 Assert.True(families.Add(family), family);
                 Assert.Matches("^# TYPE [a-z_]+ (gauge|counter|histogram)$", line);
             }
-            else if (line.StartsWith('#')) Assert.StartsWith($"# HELP {family} ", line, StringComparison.Ordinal);
-            else Assert.Matches($"^{family}(_bucket|_sum|_count)?\\{{([a-z_]+=\"[^\"]*\",?)*\\}} [0-9]+(\\.[0-9]+)?(E-[0-9]+)?$", line);
+            else if (line.StartsWith('#'))
+                Assert.StartsWith($"# HELP {family} ", line, StringComparison.Ordinal);
+            else
+                Assert.Matches(
+                    $"^{family}(_bucket|_sum|_count)?\\{{([a-z_]+=\"[^\"]*\",?)*\\}} [0-9]+(\\.[0-9]+)?(E-[0-9]+)?$",
+                    line
+                );
         }
 
         Assert.Contains("raftqueue_ready{} 1", lines);
         Assert.Contains("raftqueue_queue_jobs{queue=\"measured\",state=\"ready\"} 2", lines);
         Assert.Contains("raftqueue_queue_jobs{queue=\"measured\",state=\"scheduled\"} 1", lines);
         Assert.Contains("raftqueue_queue_enqueued_total{queue=\"measured\"} 3", lines);
-        Assert.Contains(lines, line => line.StartsWith("raftqueue_queue_oldest_ready_seconds{queue=\"measured\"} ", StringComparison.Ordinal));
+        Assert.Contains(lines, line =>
+            line.StartsWith("raftqueue_queue_oldest_ready_seconds{queue=\"measured\"} ", StringComparison.Ordinal)
+        );
         Assert.Contains("raftqueue_shard_leader{shard=\"0\"} 1", lines);
         Assert.Contains("raftqueue_shard_in_doubt{shard=\"0\"} 0", lines);
-        Assert.Contains(lines, line => line.StartsWith("raftqueue_loop_longest_turn_seconds{loop=\"log\"} ", StringComparison.Ordinal));
+        Assert.Contains(lines, line =>
+            line.StartsWith("raftqueue_loop_longest_turn_seconds{loop=\"log\"} ", StringComparison.Ordinal)
+        );
         Assert.Contains("dotnet_process_cpu_time_seconds_total", families);
         Assert.Contains("kestrel_active_connections", families);
-        Assert.Contains(lines, line => line.StartsWith("http_server_request_duration_seconds_count{", StringComparison.Ordinal)
-            && line.Contains("http_route=\"/v1/queues/{queue}/jobs\"", StringComparison.Ordinal));
+        Assert.Contains(lines, line =>
+            line.StartsWith("http_server_request_duration_seconds_count{", StringComparison.Ordinal)
+            && line.Contains("http_route=\"/v1/queues/{queue}/jobs\"", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -54,7 +65,9 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     {
         await node.Http.PostAsync("/v1/queues/timed/jobs", """{"jobs":[{},{},{}]}""");
         await Task.Delay(50);
-        JsonArray jobs = (await node.Http.PostAsync("/v1/leases", """{"queues":["timed"],"maxJobs":3}""")).Json["jobs"]!.AsArray();
+        JsonArray jobs = (await node.Http.PostAsync("/v1/leases", """{"queues":["timed"],"maxJobs":3}""")).Json[
+            "jobs"
+        ]!.AsArray();
         await Task.Delay(60);
         string[] tokens = [.. jobs.Select(job => job!["lease"]!["token"]!.GetValue<string>())];
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{tokens[0]}}"}]}""");
@@ -64,10 +77,22 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
         await node.Http.PostAsync("/v1/leases/release", $$"""{"releases":[{"token":"{{tokens[2]}}"}]}""");
         string page = (await node.Http.GetReplyAsync("/metrics")).Text;
         Assert.Contains("raftqueue_job_wait_duration_seconds_count{queue=\"timed\"} 3\n", page, StringComparison.Ordinal);
-        Assert.Contains("raftqueue_job_wait_duration_seconds_bucket{queue=\"timed\",le=\"0.01\"} 0\n", page, StringComparison.Ordinal);
-        Assert.Contains("raftqueue_job_wait_duration_seconds_bucket{queue=\"timed\",le=\"7200\"} 3\n", page, StringComparison.Ordinal);
+        Assert.Contains(
+            "raftqueue_job_wait_duration_seconds_bucket{queue=\"timed\",le=\"0.01\"} 0\n",
+            page,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "raftqueue_job_wait_duration_seconds_bucket{queue=\"timed\",le=\"7200\"} 3\n",
+            page,
+            StringComparison.Ordinal
+        );
         Assert.Contains("raftqueue_job_run_duration_seconds_count{queue=\"timed\"} 2\n", page, StringComparison.Ordinal);
-        Assert.Contains("raftqueue_job_run_duration_seconds_bucket{queue=\"timed\",le=\"0.05\"} 0\n", page, StringComparison.Ordinal);
+        Assert.Contains(
+            "raftqueue_job_run_duration_seconds_bucket{queue=\"timed\",le=\"0.05\"} 0\n",
+            page,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -85,9 +110,12 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             {
                 // busier than the queues of earlier rounds
                 string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}""";
-                await Parallel.ForAsync(0, QueueMetrics.MaxQueues, together, async (i, _) => await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs));
+                await Parallel.ForAsync(0, QueueMetrics.MaxQueues, together, async (i, _) =>
+                    await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs)
+                );
                 string page = (await other.Http.GetContainingAsync("/metrics", $"raftqueue_queue_jobs{{queue=\"{round}-")).Text;
-                int reported = page.Split('\n').Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));
+                int reported = page.Split('\n')
+                    .Count(line => line.StartsWith($"raftqueue_queue_jobs{{queue=\"{round}-", StringComparison.Ordinal));
                 Assert.Equal(QueueMetrics.MaxQueues * JobStates.Count, reported);
                 Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);
             }

@@ -10,14 +10,21 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     public async Task ALimitAppliesAcrossQueuesAndDoesNotBlockOtherJobs()
     {
         Assert.Equal(201, (await PutAsync("/v1/limits/stripe", """{"concurrency":1}""")).Status);
-        foreach (string queue in new[] { "invoices", "refunds" }) await node.Http.PostAsync($"/v1/queues/{queue}/jobs", """{"limits":["stripe"]}""");
+        foreach (string queue in new[] { "invoices", "refunds" })
+            await node.Http.PostAsync($"/v1/queues/{queue}/jobs", """{"limits":["stripe"]}""");
         string free = (await node.Http.PostAsync("/v1/queues/refunds/jobs", "{}")).Json["id"]!.GetValue<string>();
         string token = await LeaseAsync("invoices");
         Reply next = await node.Http.PostAsync("/v1/leases", """{"queues":["refunds"],"maxJobs":9}""");
         Assert.Equal(free, Assert.Single(next.Json["jobs"]!.AsArray())!["id"]!.GetValue<string>());
         JsonNode held = (await node.Http.GetReplyAsync("/v1/jobs?queue=refunds&state=ready")).Json["jobs"]![0]!;
-        Assert.Equal(("limit", "stripe", """["stripe"]"""), (Text(held, "reason"), Text(held, "limit"), held["limits"]!.ToJsonString()));
-        Assert.Equal("""{"name":"stripe","concurrency":1,"scope":"shard","running":1}""", (await node.Http.GetReplyAsync("/v1/limits/stripe")).Text);
+        Assert.Equal(
+            ("limit", "stripe", """["stripe"]"""),
+            (Text(held, "reason"), Text(held, "limit"), held["limits"]!.ToJsonString())
+        );
+        Assert.Equal(
+            """{"name":"stripe","concurrency":1,"scope":"shard","running":1}""",
+            (await node.Http.GetReplyAsync("/v1/limits/stripe")).Text
+        );
 
         Task<Reply> waiting = node.Http.PostAsync("/v1/leases", """{"queues":["refunds"],"waitMs":20000}""");
         await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
@@ -28,7 +35,10 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     public async Task LimitsAreSetListedAndDeleted()
     {
         Reply created = await PutAsync("/v1/limits/customer:*", """{"concurrency":2,"rate":{"permits":100,"perMs":1000}}""");
-        Assert.Equal("""{"name":"customer:*","concurrency":2,"rate":{"permits":100,"perMs":1000,"burst":10},"scope":"shard"}""", created.Text);
+        Assert.Equal(
+            """{"name":"customer:*","concurrency":2,"rate":{"permits":100,"perMs":1000,"burst":10},"scope":"shard"}""",
+            created.Text
+        );
         Assert.Equal(200, (await PutAsync("/v1/limits/customer:*", """{"concurrency":3,"scope":"cluster"}""")).Status);
         await PutAsync("/v1/limits/customer:42", """{"concurrency":0}""");
         Reply first = await node.Http.GetReplyAsync("/v1/limits?limit=1");
@@ -45,7 +55,8 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"concurrency":-1}""")]
     [InlineData("""{"rate":{"permits":5}}""")]
     [InlineData("""{"concurrency":1,"scope":"queue"}""")]
-    public async Task AnInvalidLimitIsRejected(string body) => Assert.Equal(400, (await PutAsync("/v1/limits/wrong", body)).Status);
+    public async Task AnInvalidLimitIsRejected(string body) =>
+        Assert.Equal(400, (await PutAsync("/v1/limits/wrong", body)).Status);
 
     [Theory]
     [InlineData("""["a","a"]""", "/limits/1")]
@@ -83,7 +94,8 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("raftqueue_queue_oldest_ready_seconds{queue=\"held\"} ", metrics, StringComparison.Ordinal);
     }
 
-    private Task<Reply> PutAsync(string address, string body) => node.Http.SendAsync(HttpMethod.Put, address, Encoding.UTF8.GetBytes(body), "application/json");
+    private Task<Reply> PutAsync(string address, string body) =>
+        node.Http.SendAsync(HttpMethod.Put, address, Encoding.UTF8.GetBytes(body), "application/json");
 
     private async Task<(int, string?)> StatusAsync(string address)
     {

@@ -21,7 +21,8 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
 
         Assert.Equal(ids[0], leased.Json["jobs"]![0]!["id"]!.GetValue<string>());
         Assert.Equal(200, (await node.Http.GetReplyAsync($"/v1/jobs/{ids[0]}")).Status);
-        foreach (string id in ids[1..]) Assert.Equal("job_not_found", (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Code);
+        foreach (string id in ids[1..])
+            Assert.Equal("job_not_found", (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Code);
         JsonNode counts = (await node.Http.GetReplyAsync("/v1/queues/purged")).Json["counts"]!;
         Assert.Equal((1, 1), (counts.AsObject().Sum(count => count.Value!.GetValue<int>()), counts["leased"]!.GetValue<int>()));
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/purged/jobs", """{"unique":{"key":"k"}}""")).Status);
@@ -57,7 +58,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal((409, "wrong_state"), StatusOf(await SendAsync($"/v1/jobs/{ids[0]}/retry")));
         await KillAsync("retried");
         Reply retried = await SendAsync($"/v1/jobs/{ids[1]}/retry", key: "again");
-        Assert.Equal((200, "ready", 0), (retried.Status, retried.Json["state"]!.GetValue<string>(), retried.Json["attempt"]!.GetValue<int>()));
+        Assert.Equal(
+            (200, "ready", 0),
+            (retried.Status, retried.Json["state"]!.GetValue<string>(), retried.Json["attempt"]!.GetValue<int>())
+        );
         Reply repeated = await SendAsync($"/v1/jobs/{ids[1]}/retry", key: "again");
         Assert.Equal((retried.Text, "true"), (repeated.Text, repeated.Header("Idempotency-Replayed")));
         await EnqueueAsync("retried", """{"jobs":[{"unique":{"key":"k"}}]}""");
@@ -69,21 +73,37 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     public async Task MovedJobsContinueInTheTargetQueue()
     {
         string[] ids = await EnqueueAsync("moved-from", """{"jobs":[{"payload":1,"tags":["a"]},{"delayMs":60000}]}""");
-        Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"moved-from"},"action":"move","to":"moved-to"}"""))).Text);
+        Assert.Equal(
+            """{"state":"done","matched":2,"changed":2,"skipped":0}""",
+            (
+                await WaitUntilDoneAsync(await BulkAsync("""{"filter":{"queue":"moved-from"},"action":"move","to":"moved-to"}"""))
+            ).Text
+        );
         Assert.Equal(["cancelled", "cancelled"], await StatesAsync(ids));
         JsonNode there = (await node.Http.PostAsync("/v1/leases", """{"queues":["moved-to"]}""")).Json["jobs"]![0]!;
-        Assert.Equal(("1", "[\"a\"]", ids[0]), (there["payload"]!.ToJsonString(), there["tags"]!.ToJsonString(), there["origin"]!["id"]!.GetValue<string>()));
+        Assert.Equal(
+            ("1", "[\"a\"]", ids[0]),
+            (there["payload"]!.ToJsonString(), there["tags"]!.ToJsonString(), there["origin"]!["id"]!.GetValue<string>())
+        );
         JsonNode movedTo = (await node.Http.GetReplyAsync($"/v1/jobs/{ids[0]}")).Json["movedTo"]!;
-        Assert.Equal((there["id"]!.GetValue<string>(), "moved-to"), (movedTo["id"]!.GetValue<string>(), movedTo["queue"]!.GetValue<string>()));
+        Assert.Equal(
+            (there["id"]!.GetValue<string>(), "moved-to"),
+            (movedTo["id"]!.GetValue<string>(), movedTo["queue"]!.GetValue<string>())
+        );
         Assert.Equal(400, (await BulkAsync("""{"filter":{"queue":"moved-from"},"action":"move"}""")).Status);
     }
 
     [Fact]
     public async Task ABulkChangeAffectsOnlyMatchingJobs()
     {
-        string[] ids = await EnqueueAsync("bulk", """{"jobs":[{"priority":1},{"tags":["a","b"]},{"tags":["a"]},{"type":"t","tags":["b","a"]}]}""");
+        string[] ids = await EnqueueAsync(
+            "bulk",
+            """{"jobs":[{"priority":1},{"tags":["a","b"]},{"tags":["a"]},{"type":"t","tags":["b","a"]}]}"""
+        );
         await node.Http.PostAsync("/v1/leases", """{"queues":["bulk"]}""");
-        Reply accepted = await BulkAsync("""{"filter":{"queue":"bulk","tag":["a","b"],"state":["ready","leased"]},"action":"cancel"}""");
+        Reply accepted = await BulkAsync(
+            """{"filter":{"queue":"bulk","tag":["a","b"],"state":["ready","leased"]},"action":"cancel"}"""
+        );
         Assert.Equal(202, accepted.Status);
         Assert.Matches("^0:[0-9]+$", accepted.Header("RaftQueue-Index")!);
         Assert.Equal("""{"state":"done","matched":2,"changed":2,"skipped":0}""", (await WaitUntilDoneAsync(accepted)).Text);
@@ -106,7 +126,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Reply second = await BulkAsync(Body, key: "b");
         Assert.Equal((202, first.Text, "true"), (second.Status, second.Text, second.Header("Idempotency-Replayed")));
         Assert.Equal(first.Header("RaftQueue-Index"), second.Header("RaftQueue-Index"));
-        Assert.Equal((409, "idempotency_conflict"), StatusOf(await BulkAsync(Body.Replace("cancel", "delete", StringComparison.Ordinal), key: "b")));
+        Assert.Equal(
+            (409, "idempotency_conflict"),
+            StatusOf(await BulkAsync(Body.Replace("cancel", "delete", StringComparison.Ordinal), key: "b"))
+        );
     }
 
     [Fact]
@@ -128,7 +151,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Reply second = await SendAsync($"/v1/queues/keyed-{verb}/{verb}", key: "k");
         Assert.Equal((202, first.Text, "true"), (second.Status, second.Text, second.Header("Idempotency-Replayed")));
         Assert.Equal(first.Header("RaftQueue-Index"), second.Header("RaftQueue-Index"));
-        Assert.Equal(verb == "purge" ? 1 : 2, (await node.Http.GetReplyAsync($"/v1/queues/keyed-{verb}")).Json["counts"]!["ready"]!.GetValue<int>());
+        Assert.Equal(
+            verb == "purge" ? 1 : 2,
+            (await node.Http.GetReplyAsync($"/v1/queues/keyed-{verb}")).Json["counts"]!["ready"]!.GetValue<int>()
+        );
     }
 
     [Fact]
@@ -139,7 +165,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotNull(unknown.Header("RaftQueue-Index"));
         Assert.Equal((404, "queue_not_found"), StatusOf(await SendAsync("/v1/queues/nobody/redrive")));
         Assert.Equal((404, "operation_not_found"), StatusOf(await node.Http.GetReplyAsync("/v1/operations/nothing")));
-        Assert.Equal((404, "operation_not_found"), StatusOf(await node.Http.GetReplyAsync("/v1/operations/00000000000000000000000001")));
+        Assert.Equal(
+            (404, "operation_not_found"),
+            StatusOf(await node.Http.GetReplyAsync("/v1/operations/00000000000000000000000001"))
+        );
         await EnqueueAsync("fields", """{"jobs":[{}]}""");
         Reply refused = await node.Http.PostAsync("/v1/queues/fields/purge", """{"state":"dead"}""");
         Assert.Equal((400, "invalid_request"), StatusOf(refused));
@@ -179,7 +208,9 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     private async Task KillAsync(string queue)
     {
         Reply leased = await node.Http.PostAsync("/v1/leases", $"{{\"queues\":[\"{queue}\"],\"maxJobs\":100}}");
-        IEnumerable<string> nacks = leased.Json["jobs"]!.AsArray().Select(job => $"{{\"token\":\"{job!["lease"]!["token"]}\",\"dead\":true}}");
+        IEnumerable<string> nacks = leased.Json["jobs"]!
+            .AsArray()
+            .Select(job => $"{{\"token\":\"{job!["lease"]!["token"]}\",\"dead\":true}}");
         Assert.Equal(200, (await node.Http.PostAsync("/v1/leases/nack", $"{{\"nacks\":[{string.Join(',', nacks)}]}}")).Status);
     }
 
@@ -189,7 +220,8 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
         {
             Reply reply = await node.Http.GetReplyAsync($"/v1/operations/{accepted.Json["operation"]}");
             Assert.True(reply.Status == 200, reply.Text);
-            if (reply.Json["state"]!.GetValue<string>() == "done") return reply;
+            if (reply.Json["state"]!.GetValue<string>() == "done")
+                return reply;
         }
     }
 }

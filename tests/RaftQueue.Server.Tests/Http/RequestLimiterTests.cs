@@ -15,7 +15,12 @@ public sealed class RequestLimiterTests : IDisposable
     [Fact]
     public async Task AtCapacityNewWorkIsRejectedAndFinishingWorkIsServed()
     {
-        IDisposable?[] held = [await AcquireAsync(WorkLane.NewWork, 2 * MiB), await AcquireAsync(WorkLane.NewWork, 2 * MiB), await AcquireAsync(WorkLane.NewWork, 2 * MiB)];
+        IDisposable?[] held =
+        [
+            await AcquireAsync(WorkLane.NewWork, 2 * MiB),
+            await AcquireAsync(WorkLane.NewWork, 2 * MiB),
+            await AcquireAsync(WorkLane.NewWork, 2 * MiB),
+        ];
         Assert.All(held, Assert.NotNull);
         Assert.Null(await AcquireAsync(WorkLane.NewWork, 100_000));
         Assert.NotNull(await AcquireAsync(WorkLane.NewWork, 1_000));

@@ -9,21 +9,36 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AScheduleIsPutShownChangedAndDeleted()
     {
-        const string Body = """{"cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip"}""";
+        const string Body =
+            """{"cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip"}""";
         Reply created = await PutAsync("daily", Body);
         Assert.True(created.Status == 201, created.Text);
         Assert.NotNull(created.Header("RaftQueue-Index"));
         Reply shown = await node.Http.GetReplyAsync("/v1/schedules/daily");
         Assert.Equal(created.Text, shown.Text);
-        Assert.StartsWith("""{"name":"daily","cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip","paused":false,"nextRuns":[""", shown.Text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            """{"name":"daily","cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip","paused":false,"nextRuns":[""",
+            shown.Text,
+            StringComparison.Ordinal
+        );
         List<DateTimeOffset> runs = Runs(shown);
         Assert.Equal(5, runs.Count);
-        Assert.All(runs, run => Assert.Equal("05:00", TimeZoneInfo.ConvertTime(run, TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin")).ToString("HH:mm", CultureInfo.InvariantCulture)));
+        Assert.All(runs, run =>
+            Assert.Equal(
+                "05:00",
+                TimeZoneInfo
+                    .ConvertTime(run, TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"))
+                    .ToString("HH:mm", CultureInfo.InvariantCulture)
+            )
+        );
         Assert.Equal(200, (await PutAsync("daily", """{"everyMs":3600000,"queue":"reports"}""")).Status);
         Reply deleted = await node.Http.SendAsync(HttpMethod.Delete, "/v1/schedules/daily", null, null);
         Assert.Equal((204, ""), (deleted.Status, deleted.Text));
         Assert.Equal("schedule_not_found", (await node.Http.GetReplyAsync("/v1/schedules/daily")).Code);
-        Assert.Equal("schedule_not_found", (await node.Http.SendAsync(HttpMethod.Delete, "/v1/schedules/daily", null, null)).Code);
+        Assert.Equal(
+            "schedule_not_found",
+            (await node.Http.SendAsync(HttpMethod.Delete, "/v1/schedules/daily", null, null)).Code
+        );
         Assert.Equal("schedule_not_found", (await node.Http.PostAsync("/v1/schedules/daily/run", "{}")).Code);
     }
 
@@ -81,8 +96,16 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("""{"cron":"61 * * * *","queue":"q"}""", "/cron", "61 is not a valid minute: use 0 to 59.")]
     [InlineData("""{"cron":"0 0 31 2 *","queue":"q"}""", "/cron", "This expression never matches a date.")]
-    [InlineData("""{"cron":"@daily","timeZone":"Europe/Atlantis","queue":"q"}""", "/timeZone", "Unknown time zone Europe/Atlantis. Use an IANA name, such as Europe/Berlin.")]
-    [InlineData("""{"cron":"@daily","timeZone":"../../../etc/passwd","queue":"q"}""", "/timeZone", "Unknown time zone ../../../etc/passwd. Use an IANA name, such as Europe/Berlin.")]
+    [InlineData(
+        """{"cron":"@daily","timeZone":"Europe/Atlantis","queue":"q"}""",
+        "/timeZone",
+        "Unknown time zone Europe/Atlantis. Use an IANA name, such as Europe/Berlin."
+    )]
+    [InlineData(
+        """{"cron":"@daily","timeZone":"../../../etc/passwd","queue":"q"}""",
+        "/timeZone",
+        "Unknown time zone ../../../etc/passwd. Use an IANA name, such as Europe/Berlin."
+    )]
     [InlineData("""{"everyMs":999,"queue":"q"}""", "/everyMs", null)]
     [InlineData("""{"everyMs":1000,"timeZone":"UTC","queue":"q"}""", "/timeZone", null)]
     [InlineData("""{"everyMs":1000,"cron":"@daily","queue":"q"}""", "/everyMs", null)]
@@ -100,11 +123,13 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
         Reply refused = await PutAsync("wrong", body);
         Assert.True(refused.Status == 400, refused.Text);
         Assert.Equal([pointer], refused.Pointers);
-        if (detail is not null) Assert.Equal(detail, refused.Json["errors"]![0]!["detail"]!.GetValue<string>());
+        if (detail is not null)
+            Assert.Equal(detail, refused.Json["errors"]![0]!["detail"]!.GetValue<string>());
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/schedules/wrong")).Status);
     }
 
-    private static List<DateTimeOffset> Runs(Reply schedule) => [.. schedule.Json["nextRuns"]!.AsArray().Select(run => run!.GetValue<DateTimeOffset>())];
+    private static List<DateTimeOffset> Runs(Reply schedule) =>
+        [.. schedule.Json["nextRuns"]!.AsArray().Select(run => run!.GetValue<DateTimeOffset>())];
 
     private Task<Reply> PutAsync(string name, string json) =>
         node.Http.SendAsync(HttpMethod.Put, $"/v1/schedules/{name}", Encoding.UTF8.GetBytes(json), "application/json");

@@ -9,7 +9,9 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class ShardsTests : IAsyncLifetime
 {
     private const int Shards = 4;
-    private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:Shards"] = Shards.ToString(CultureInfo.InvariantCulture) });
+    private readonly TestNode _node = new(
+        new Dictionary<string, string?> { ["RaftQueue:Shards"] = Shards.ToString(CultureInfo.InvariantCulture) }
+    );
 
     public Task InitializeAsync() => _node.InitializeAsync();
 
@@ -19,12 +21,18 @@ public sealed class ShardsTests : IAsyncLifetime
     public async Task ResultsForTokensOfSeveralShardsAreInRequestOrder()
     {
         List<string> tokens = [];
-        foreach (int shard in new[] { 2, 0, 3, 0 }) tokens.Add(await TokenAsync(QueueOf(shard)));
+        foreach (int shard in new[] { 2, 0, 3, 0 })
+            tokens.Add(await TokenAsync(QueueOf(shard)));
         string acks = string.Join(',', tokens.Append("garbage").Select(token => $"{{\"token\":\"{token}\"}}"));
         Reply reply = await _node.Http.PostAsync("/v1/leases/ack", $"{{\"acks\":[{acks}]}}");
-        Assert.Equal(tokens.Append("garbage"), reply.Json["results"]!.AsArray().Select(result => result!["token"]!.GetValue<string>()));
         Assert.Equal(
-            ["ok", "ok", "ok", "ok", "lease_lost"], reply.Json["results"]!.AsArray().Select(result => result!["status"]!.GetValue<string>()));
+            tokens.Append("garbage"),
+            reply.Json["results"]!.AsArray().Select(result => result!["token"]!.GetValue<string>())
+        );
+        Assert.Equal(
+            ["ok", "ok", "ok", "ok", "lease_lost"],
+            reply.Json["results"]!.AsArray().Select(result => result!["status"]!.GetValue<string>())
+        );
         Assert.Matches("^0:[0-9]+,2:[0-9]+,3:[0-9]+$", reply.Header("RaftQueue-Index")!);
     }
 
@@ -38,8 +46,12 @@ public sealed class ShardsTests : IAsyncLifetime
         }
 
         const string Shown = """{"name":"api","concurrency":5,"scope":"shard","running":2}""";
-        Reply put =
-            await _node.Http.SendAsync(HttpMethod.Put, "/v1/limits/api", """{"concurrency":5}"""u8.ToArray(), "application/json");
+        Reply put = await _node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/limits/api",
+            """{"concurrency":5}"""u8.ToArray(),
+            "application/json"
+        );
         Assert.Equal(Shown, put.Text);
         Assert.Equal(Shown, (await _node.Http.GetReplyAsync("/v1/limits/api")).Text);
         Assert.Equal($$"""{"limits":[{{Shown}}]}""", (await _node.Http.GetReplyAsync("/v1/limits")).Text);
@@ -49,7 +61,10 @@ public sealed class ShardsTests : IAsyncLifetime
     public async Task AFollowUpJobIsDeliveredToAnotherShard()
     {
         string far = QueueOf(3, "far");
-        Reply reply = await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{await TokenAsync(QueueOf(0))}}","then":[{"queue":"{{far}}","payload":7}]}]}""");
+        Reply reply = await _node.Http.PostAsync(
+            "/v1/leases/ack",
+            $$"""{"acks":[{"token":"{{await TokenAsync(QueueOf(0))}}","then":[{"queue":"{{far}}","payload":7}]}]}"""
+        );
         Assert.Equal("[null]", reply.Json["results"]![0]!["then"]!.ToJsonString());
         Reply leased = await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{far}}"],"waitMs":60000}""");
         Assert.Equal(7, leased.Json["jobs"]![0]!["payload"]!.GetValue<int>());
@@ -60,36 +75,57 @@ public sealed class ShardsTests : IAsyncLifetime
     {
         string[] parts = [QueueOf(0, "part"), QueueOf(2, "part"), QueueOf(3, "part")];
         var ids = new List<string>();
-        foreach (string queue in parts) ids.Add((await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}")).Json["id"]!.GetValue<string>());
+        foreach (string queue in parts)
+            ids.Add((await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}")).Json["id"]!.GetValue<string>());
         string whole = QueueOf(2, "whole");
-        Reply last = await _node.Http.PostAsync($"/v1/queues/{whole}/jobs", $$"""{"dependsOn":["{{string.Join("\",\"", ids)}}"]}""");
+        Reply last = await _node.Http.PostAsync(
+            $"/v1/queues/{whole}/jobs",
+            $$"""{"dependsOn":["{{string.Join("\",\"", ids)}}"]}"""
+        );
         Assert.Equal("blocked", last.Json["state"]!.GetValue<string>());
         for (int i = 0; i < parts.Length; i++)
         {
-            string token = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{parts[i]}}"]}""")).Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
+            string token = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{parts[i]}}"]}""")).Json["jobs"]![0]![
+                "lease"
+            ]!["token"]!.GetValue<string>();
             await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}","result":{{i}}}]}""");
         }
 
-        JsonNode leased = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{whole}}"],"waitMs":60000}""")).Json["jobs"]![0]!;
-        Assert.Equal(ids.Select((id, i) => $$"""{"id":"{{id}}","state":"succeeded","result":{{i}}}"""), leased["dependencies"]!.AsArray().Select(one => one!.ToJsonString()));
+        JsonNode leased = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{whole}}"],"waitMs":60000}""")).Json[
+            "jobs"
+        ]![0]!;
+        Assert.Equal(
+            ids.Select((id, i) => $$"""{"id":"{{id}}","state":"succeeded","result":{{i}}}"""),
+            leased["dependencies"]!.AsArray().Select(one => one!.ToJsonString())
+        );
     }
 
     [Fact]
     public async Task AClusterScopedLimitAppliesAcrossShards()
     {
-        Reply set = await _node.Http.SendAsync(HttpMethod.Put, "/v1/limits/one", """{"concurrency":1,"scope":"cluster"}"""u8.ToArray(), "application/json");
+        Reply set = await _node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/limits/one",
+            """{"concurrency":1,"scope":"cluster"}"""u8.ToArray(),
+            "application/json"
+        );
         Assert.Equal(201, set.Status);
         string[] queues = [QueueOf(0, "one"), QueueOf(1, "one"), QueueOf(2, "one"), QueueOf(3, "one")];
-        foreach (string queue in queues) await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", """{"limits":["one"]}""");
+        foreach (string queue in queues)
+            await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", """{"limits":["one"]}""");
         int running = 0;
-        await Task.WhenAll(queues.Select(async queue =>
-        {
-            string token = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":60000}""")).Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
-            Assert.Equal(1, Interlocked.Increment(ref running));
-            await Task.Delay(50);
-            Interlocked.Decrement(ref running);
-            await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
-        }));
+        await Task.WhenAll(
+            queues.Select(async queue =>
+            {
+                string token = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":60000}""")).Json[
+                    "jobs"
+                ]![0]!["lease"]!["token"]!.GetValue<string>();
+                Assert.Equal(1, Interlocked.Increment(ref running));
+                await Task.Delay(50);
+                Interlocked.Decrement(ref running);
+                await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
+            })
+        );
     }
 
     /// <summary>Like an expired job in the same shard, it rejects the request only if a new job would depend on it.</summary>
@@ -125,13 +161,18 @@ public sealed class ShardsTests : IAsyncLifetime
     public async Task ALeaseRequestFinishesJobsOfAnyShard(string? key)
     {
         List<string> tokens = [];
-        foreach (int shard in new[] { 2, 0, 3 }) tokens.Add(await TokenAsync(QueueOf(shard)));
+        foreach (int shard in new[] { 2, 0, 3 })
+            tokens.Add(await TokenAsync(QueueOf(shard)));
         string queue = QueueOf(1, "next");
         await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         string acks = string.Join(',', tokens.Select(token => $"{{\"token\":\"{token}\"}}"));
-        string body = $"{{\"queues\":[\"{queue}\"{(key is null ? $",\"{QueueOf(3, "empty")}\"" : "")}],\"finish\":{{\"acks\":[{acks}]}}}}";
+        string body =
+            $"{{\"queues\":[\"{queue}\"{(key is null ? $",\"{QueueOf(3, "empty")}\"" : "")}],\"finish\":{{\"acks\":[{acks}]}}}}";
         Reply reply = await _node.Http.PostAsync("/v1/leases", body, key is null ? [] : [("Idempotency-Key", key)]);
-        Assert.Equal(["ok", "ok", "ok"], reply.Json["results"]!.AsArray().Select(result => result!["status"]!.GetValue<string>()));
+        Assert.Equal(
+            ["ok", "ok", "ok"],
+            reply.Json["results"]!.AsArray().Select(result => result!["status"]!.GetValue<string>())
+        );
         Assert.Equal([queue], reply.Json["jobs"]!.AsArray().Select(job => job!["queue"]!.GetValue<string>()));
         Assert.Matches("^0:[0-9]+,1:[0-9]+,2:[0-9]+,3:[0-9]+$", reply.Header("RaftQueue-Index")!);
     }
@@ -141,7 +182,8 @@ public sealed class ShardsTests : IAsyncLifetime
     {
         string first = QueueOf(1);
         string second = QueueOf(2);
-        foreach (string queue in new[] { first, second }) await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
+        foreach (string queue in new[] { first, second })
+            await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         string body = $"{{\"queues\":[\"{first}\",\"{second}\"],\"maxJobs\":10,\"waitMs\":5000}}";
         Reply keyed = await _node.Http.PostAsync("/v1/leases", body, ("Idempotency-Key", "k"));
         Assert.Equal(400, keyed.Status);
@@ -157,7 +199,8 @@ public sealed class ShardsTests : IAsyncLifetime
     public async Task AListingCoversAllShards()
     {
         List<string> queues = [.. Enumerable.Range(0, Shards).Select(shard => QueueOf(shard, "list"))];
-        foreach (string queue in queues) await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
+        foreach (string queue in queues)
+            await _node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
         var names = new List<string>();
         string? next = null;
         do
@@ -166,8 +209,7 @@ public sealed class ShardsTests : IAsyncLifetime
             Assert.Matches("^0:[0-9]+,1:[0-9]+,2:[0-9]+,3:[0-9]+$", page.Header("RaftQueue-Index")!);
             names.AddRange(page.Json["queues"]!.AsArray().Select(queue => queue!["name"]!.GetValue<string>()));
             next = page.Json["next"]?.GetValue<string>();
-        }
-        while (next is not null);
+        } while (next is not null);
         Assert.Equal(queues.Order(StringComparer.Ordinal), names.Where(queues.Contains));
     }
 
@@ -175,7 +217,10 @@ public sealed class ShardsTests : IAsyncLifetime
     public async Task ABulkChangeWithoutAQueueRunsInAllShards()
     {
         foreach (int shard in new[] { 0, 1, 3 })
-            await _node.Http.PostAsync($"/v1/queues/{QueueOf(shard, "bulk")}/jobs", """{"jobs":[{"type":"bulk"},{"type":"bulk"},{}]}""");
+            await _node.Http.PostAsync(
+                $"/v1/queues/{QueueOf(shard, "bulk")}/jobs",
+                """{"jobs":[{"type":"bulk"},{"type":"bulk"},{}]}"""
+            );
         const string Body = """{"filter":{"type":"bulk"},"action":"cancel"}""";
         Reply accepted = await _node.Http.PostAsync("/v1/jobs/bulk", Body, ("Idempotency-Key", "k"));
         Assert.Equal(202, accepted.Status);
@@ -191,7 +236,16 @@ public sealed class ShardsTests : IAsyncLifetime
         string[] parts = id.Split('~');
         Assert.Equal(Shards, parts.Length);
         Assert.Equal(200, (await _node.Http.GetReplyAsync($"/v1/operations/{parts[3]}")).Status);
-        foreach (string invalidId in new[] { $"{parts[1]}~{parts[0]}", $"{parts[1]}~{parts[1]}", $"{id}~{parts[0]}", $"{id}~", $"~{id}" })
+        foreach (
+            string invalidId in new[]
+            {
+                $"{parts[1]}~{parts[0]}",
+                $"{parts[1]}~{parts[1]}",
+                $"{id}~{parts[0]}",
+                $"{id}~",
+                $"~{id}",
+            }
+        )
             Assert.Equal("operation_not_found", (await _node.Http.GetReplyAsync($"/v1/operations/{invalidId}")).Code);
     }
 
@@ -204,13 +258,25 @@ public sealed class ShardsTests : IAsyncLifetime
         await _node.Http.SendAsync(HttpMethod.Put, $"/v1/queues/{queue}", settings, "application/json");
         string token = await TokenAsync(queue);
         await _node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","error":"boom","dead":true}]}""");
-        JsonNode letter = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{letters}}"],"waitMs":60000}""")).Json["jobs"]![0]!;
-        Assert.Equal(("boom", "nacked", queue), (letter["error"]!.GetValue<string>(), letter["reason"]!.GetValue<string>(), letter["origin"]!["queue"]!.GetValue<string>()));
+        JsonNode letter = (await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{letters}}"],"waitMs":60000}""")).Json[
+            "jobs"
+        ]![0]!;
+        Assert.Equal(
+            ("boom", "nacked", queue),
+            (
+                letter["error"]!.GetValue<string>(),
+                letter["reason"]!.GetValue<string>(),
+                letter["origin"]!["queue"]!.GetValue<string>()
+            )
+        );
 
         JsonNode old;
         do old = (await _node.Http.GetReplyAsync($"/v1/jobs/{letter["origin"]!["id"]}")).Json;
         while (old["state"]!.GetValue<string>() == "dead");
-        Assert.Equal(("cancelled", letter["id"]!.GetValue<string>()), (old["state"]!.GetValue<string>(), old["movedTo"]!["id"]!.GetValue<string>()));
+        Assert.Equal(
+            ("cancelled", letter["id"]!.GetValue<string>()),
+            (old["state"]!.GetValue<string>(), old["movedTo"]!["id"]!.GetValue<string>())
+        );
     }
 
     [Fact]
@@ -235,11 +301,13 @@ public sealed class ShardsTests : IAsyncLifetime
     [Fact]
     public async Task APausedScheduleStaysPausedWhenItMovesToAnotherShard()
     {
-        Task<Reply> PutAsync(int shard) => _node.Http.SendAsync(
-            HttpMethod.Put,
-            "/v1/schedules/s",
-            Encoding.UTF8.GetBytes($$"""{"cron":"@yearly","queue":"{{QueueOf(shard)}}"}"""),
-            "application/json");
+        Task<Reply> PutAsync(int shard) =>
+            _node.Http.SendAsync(
+                HttpMethod.Put,
+                "/v1/schedules/s",
+                Encoding.UTF8.GetBytes($$"""{"cron":"@yearly","queue":"{{QueueOf(shard)}}"}"""),
+                "application/json"
+            );
 
         await PutAsync(0);
         await _node.Http.PostAsync("/v1/schedules/s/pause", "{}");
@@ -254,7 +322,8 @@ public sealed class ShardsTests : IAsyncLifetime
         for (int i = 0; ; i++)
         {
             string name = string.Create(CultureInfo.InvariantCulture, $"{prefix}-{i}");
-            if (QueueName.ShardOf(Encoding.UTF8.GetBytes(name), Shards).Value == shard) return name;
+            if (QueueName.ShardOf(Encoding.UTF8.GetBytes(name), Shards).Value == shard)
+                return name;
         }
     }
 

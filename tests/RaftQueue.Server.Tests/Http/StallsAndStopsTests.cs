@@ -13,7 +13,11 @@ public sealed class StallsAndStopsTests
         await node.InitializeAsync();
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync(
-            Encoding.ASCII.GetBytes("POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 1000\r\n\r\n{\"payload\":"));
+            Encoding.ASCII.GetBytes(
+                "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                    + "Content-Length: 1000\r\n\r\n{\"payload\":"
+            )
+        );
         string reply = await connection.ReceiveAsync();
         Assert.StartsWith("HTTP/1.1 503", reply, StringComparison.Ordinal);
         Assert.Contains("\"code\":\"overloaded\"", reply, StringComparison.Ordinal);
@@ -40,12 +44,25 @@ public sealed class StallsAndStopsTests
         await node.InitializeAsync();
         Reply put = await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
         Task<Reply> lease = node.Http.PostAsync("/v1/leases", """{"queues":["empty"],"waitMs":60000,"worker":"idle"}""");
-        while (!(await node.Http.GetReplyAsync("/v1/leases/waiting")).Text.Contains("idle", StringComparison.Ordinal)) await Task.Delay(10);
-        Task<Reply> job = node.Http.GetReplyAsync($"/v1/jobs/{put.Json["id"]!.GetValue<string>()}?waitMs=60000&consistency=stale");
-        Task<Reply> keyed = node.Http.PostAsync("/v1/leases", """{"queues":["empty"],"waitMs":60000}""", ("Idempotency-Key", "k"));
-        await node.Http.SendAsync(HttpMethod.Put, "/v1/queues/other", "{\"maxJobs\":1,\"onFull\":\"wait\"}"u8.ToArray(), "application/json");
+        while (!(await node.Http.GetReplyAsync("/v1/leases/waiting")).Text.Contains("idle", StringComparison.Ordinal))
+            await Task.Delay(10);
+        Task<Reply> job = node.Http.GetReplyAsync(
+            $"/v1/jobs/{put.Json["id"]!.GetValue<string>()}?waitMs=60000&consistency=stale"
+        );
+        Task<Reply> keyed = node.Http.PostAsync(
+            "/v1/leases",
+            """{"queues":["empty"],"waitMs":60000}""",
+            ("Idempotency-Key", "k")
+        );
+        await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/other",
+            "{\"maxJobs\":1,\"onFull\":\"wait\"}"u8.ToArray(),
+            "application/json"
+        );
         Task<Reply> enqueue = node.Http.PostAsync("/v1/queues/other/jobs?waitMs=60000", "{}");
-        while (node.Host.RequestsInFlight < 4) await Task.Delay(10);
+        while (node.Host.RequestsInFlight < 4)
+            await Task.Delay(10);
         Task stopped = node.Host.StopAsync("test");
         Reply response = await lease;
         Assert.Equal((200, "{\"jobs\":[]}"), (response.Status, response.Text));
@@ -75,11 +92,15 @@ public sealed class StallsAndStopsTests
 
         // A repeated request gets the original leases. A new request is sent to another node because a job is available.
         Assert.Equal(keyed ? 200 : 503, lease.Status);
-        if (keyed) Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());
+        if (keyed)
+            Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());
         Reply acked = await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
         Assert.Equal("ok", acked.Json["results"]![0]!["status"]!.GetValue<string>());
         Reply counts = await node.Http.GetReplyAsync("/v1/queues/work");
-        Assert.Equal((1, 0), (counts.Json["counts"]!["ready"]!.GetValue<int>(), counts.Json["counts"]!["leased"]!.GetValue<int>()));
+        Assert.Equal(
+            (1, 0),
+            (counts.Json["counts"]!["ready"]!.GetValue<int>(), counts.Json["counts"]!["leased"]!.GetValue<int>())
+        );
         await node.DisposeAsync();
     }
 
@@ -111,11 +132,13 @@ public sealed class StallsAndStopsTests
             await node.InitializeAsync();
             Reply put = await node.Http.PostAsync("/v1/queues/again/jobs", """{"payload": [ 1 ]}""");
             await node.Host.StopAsync("restart");
-            var again = new TestNode(new Dictionary<string, string?>(settings)
-            {
-                ["RaftQueue:Peer"] = node.Peer,
-                ["RaftQueue:Members:0:Peer"] = node.Peer,
-            });
+            var again = new TestNode(
+                new Dictionary<string, string?>(settings)
+                {
+                    ["RaftQueue:Peer"] = node.Peer,
+                    ["RaftQueue:Members:0:Peer"] = node.Peer,
+                }
+            );
             await again.InitializeAsync();
             Reply got = await again.Http.GetReplyAsync($"/v1/jobs/{put.Json["id"]!.GetValue<string>()}");
             Assert.Contains("\"payload\":[ 1 ]", got.Text, StringComparison.Ordinal);
@@ -126,7 +149,8 @@ public sealed class StallsAndStopsTests
         }
         finally
         {
-            if (Directory.Exists(directory)) Directory.Delete(directory, recursive: true);
+            if (Directory.Exists(directory))
+                Directory.Delete(directory, recursive: true);
         }
     }
 }

@@ -19,7 +19,10 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         JsonNode shard = Cluster(Status(repair, inDoubt: true))["shards"]![0]!;
         Assert.True(shard["inDoubt"]!.GetValue<bool>());
         Assert.True(shard["lacksLog"]!.GetValue<bool>());
-        Assert.Equal("""{"phase":"fetching","from":3,"pagesDone":7,"pagesNeeded":9,"bytes":28672}""", shard["repair"]!.ToJsonString());
+        Assert.Equal(
+            """{"phase":"fetching","from":3,"pagesDone":7,"pagesNeeded":9,"bytes":28672}""",
+            shard["repair"]!.ToJsonString()
+        );
         Assert.Equal(40, shard["pages"]!["repairedPages"]!.GetValue<long>());
 
         JsonNode waiting = Cluster(Status(repair with { Phase = "waiting", From = NodeId.None }, inDoubt: false))["shards"]![0]!;
@@ -32,7 +35,9 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public void TheMetricsShowRepairAndInDoubtState()
     {
-        Dictionary<string, double> measured = Measure(Status(new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672), inDoubt: true));
+        Dictionary<string, double> measured = Measure(
+            Status(new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672), inDoubt: true)
+        );
         Assert.Equal(1, measured["raftqueue.shard.in_doubt shard=2"]);
         Assert.Equal(2, measured["raftqueue.corrupt_pages shard=2"]);
         Assert.Equal(40, measured["raftqueue.repaired_pages shard=2"]);
@@ -53,8 +58,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         {
             await Task.Delay(100); // poll until the current interval has ended
             reply = await node.Http.GetReplyAsync("/v1/throughput");
-        }
-        while (Counts("enqueued").Sum() < 7);
+        } while (Counts("enqueued").Sum() < 7);
 
         Assert.Matches("^20.*T.*:.*:.*[05]\\.000Z$", reply.Json["from"]!.GetValue<string>());
         Assert.Equal(5_000, reply.Json["stepMs"]!.GetValue<int>());
@@ -78,24 +82,55 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         NodeMetrics.Add(meter, () => status);
         var measured = new Dictionary<string, double>();
         using var listener = new MeterListener();
-        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => measured[$"{instrument.Name} {tags[0].Key}={tags[0].Value}"] = value);
+        listener.SetMeasurementEventCallback<double>(
+            (instrument, value, tags, _) => measured[$"{instrument.Name} {tags[0].Key}={tags[0].Value}"] = value
+        );
         listener.InstrumentPublished = (instrument, _) =>
         {
-            if (instrument.Meter == meter) listener.EnableMeasurementEvents(instrument);
+            if (instrument.Meter == meter)
+                listener.EnableMeasurementEvents(instrument);
         };
         listener.Start();
         listener.RecordObservableInstruments();
         return measured;
     }
 
-    private static JsonNode Cluster(NodeStatus status) => JsonNode.Parse(JsonReply.Write(
-        ClusterEndpoints.Describe(status, status.Shards.ToDictionary(shard => shard.Id.Value, _ => ((LogIndex, ulong)?)null), "quorum-fsync")))!;
+    private static JsonNode Cluster(NodeStatus status) =>
+        JsonNode.Parse(
+            JsonReply.Write(
+                ClusterEndpoints.Describe(
+                    status,
+                    status.Shards.ToDictionary(shard => shard.Id.Value, _ => ((LogIndex, ulong)?)null),
+                    "quorum-fsync"
+                )
+            )
+        )!;
 
-    private static NodeStatus Status(RepairStatus? repair, bool inDoubt) => new("test", new NodeId(1), default,
-    [
-        new ShardStatus(
-            new ShardId(2), "follower", new Term(3), new NodeId(2), new LogIndex(14), new LogIndex(12), new LogIndex(15), new LogIndex(12), 7, default,
-            new CheckpointStatus(new LogIndex(10), 0, 0, 0, 0, 0, 40), [], null, repair, inDoubt, LacksLog: inDoubt),
-    ],
-    [new LoopStatus("apply", 312_009)]);
+    private static NodeStatus Status(RepairStatus? repair, bool inDoubt) =>
+        new(
+            "test",
+            new NodeId(1),
+            default,
+            [
+                new ShardStatus(
+                    new ShardId(2),
+                    "follower",
+                    new Term(3),
+                    new NodeId(2),
+                    new LogIndex(14),
+                    new LogIndex(12),
+                    new LogIndex(15),
+                    new LogIndex(12),
+                    7,
+                    default,
+                    new CheckpointStatus(new LogIndex(10), 0, 0, 0, 0, 0, 40),
+                    [],
+                    null,
+                    repair,
+                    inDoubt,
+                    LacksLog: inDoubt
+                ),
+            ],
+            [new LoopStatus("apply", 312_009)]
+        );
 }

@@ -16,7 +16,10 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
     {
         string token = await TokenAsync("one");
         string next = $"next-{verb}";
-        Reply reply = await FinishAsync(verb, $$"""{"token":"{{token}}"{{fields}},"then":[{"queue":"{{next}}","payload":{"a" : 1.0},"priority":3},{"queue":"{{next}}","payloadBase64":"AP8="}]}""");
+        Reply reply = await FinishAsync(
+            verb,
+            $$"""{"token":"{{token}}"{{fields}},"then":[{"queue":"{{next}}","payload":{"a" : 1.0},"priority":3},{"queue":"{{next}}","payloadBase64":"AP8="}]}"""
+        );
         JsonNode result = reply.Json["results"]![0]!;
         Assert.Equal("ok", result["status"]!.GetValue<string>());
         string[] ids = [.. result["then"]!.AsArray().Select(id => id!.GetValue<string>())];
@@ -52,16 +55,23 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(("invalid", code), (result["status"]!.GetValue<string>(), result["code"]!.GetValue<string>()));
         Assert.StartsWith(pointer + ":", result["detail"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/queues/never")).Status);
-        Assert.Equal("ok", (await FinishAsync("ack", $$"""{"token":"{{token}}"}""")).Json["results"]![0]!["status"]!.GetValue<string>());
+        Assert.Equal(
+            "ok",
+            (await FinishAsync("ack", $$"""{"token":"{{token}}"}""")).Json["results"]![0]!["status"]!.GetValue<string>()
+        );
     }
 
     private async Task<string> TokenAsync(string queue)
     {
         await node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}");
-        return (await node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"]}""")).Json["jobs"]![0]!["lease"]!["token"]!.GetValue<string>();
+        return (await node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"]}""")).Json["jobs"]![0]!["lease"]![
+            "token"
+        ]!.GetValue<string>();
     }
 
-    private Task<Reply> FinishAsync(string verb, string item) => node.Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{{item}}]}""");
+    private Task<Reply> FinishAsync(string verb, string item) =>
+        node.Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{{item}}]}""");
 
-    private static string Keys(Reply reply) => new JsonArray([.. reply.Json["results"]![0]!.AsObject().Select(member => JsonValue.Create(member.Key))]).ToJsonString();
+    private static string Keys(Reply reply) =>
+        new JsonArray([.. reply.Json["results"]![0]!.AsObject().Select(member => JsonValue.Create(member.Key))]).ToJsonString();
 }

@@ -15,7 +15,9 @@ public sealed class QueueTurnsTests
     public void EveryWindowOfRequestsApproximatesTheWeights(params int[] weights)
     {
         var turns = new WeightedQueueSelector();
-        string first = string.Concat(Enumerable.Range(0, 2000).Select(_ => Encoding.UTF8.GetString(turns.Next(Queues, weights)[0])));
+        string first = string.Concat(
+            Enumerable.Range(0, 2000).Select(_ => Encoding.UTF8.GetString(turns.Next(Queues, weights)[0]))
+        );
         for (int from = 0; from < first.Length; from += 100)
         {
             for (int i = 0; i < weights.Length; i++)

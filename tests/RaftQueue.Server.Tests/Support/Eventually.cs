@@ -30,7 +30,8 @@ internal static class Eventually
         Reply reply = null!;
         await TrueAsync(
             async () => (reply = await http.GetReplyAsync(path)).Text.Contains(text, StringComparison.Ordinal),
-            $"{text} in {path}");
+            $"{text} in {path}"
+        );
         return reply;
     }
 }

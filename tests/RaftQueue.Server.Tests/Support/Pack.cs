@@ -26,10 +26,14 @@ internal static class Pack
         return encoded;
     }
 
-    public static byte[] Array(params byte[][] items) => [.. Written((writer, count) => writer.WriteArrayHeader(count), items.Length), .. items.SelectMany(item => item)];
+    public static byte[] Array(params byte[][] items) =>
+        [.. Written((writer, count) => writer.WriteArrayHeader(count), items.Length), .. items.SelectMany(item => item)];
 
     public static byte[] Map(params (string Name, byte[] Value)[] members) =>
-        [.. Written((writer, count) => writer.WriteMapHeader(count), members.Length), .. members.SelectMany(member => Text(member.Name).Concat(member.Value))];
+        [
+            .. Written((writer, count) => writer.WriteMapHeader(count), members.Length),
+            .. members.SelectMany(member => Text(member.Name).Concat(member.Value)),
+        ];
 
     private static byte[] Written<T>(Write<T> write, T value)
     {

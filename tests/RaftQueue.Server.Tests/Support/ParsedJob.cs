@@ -29,7 +29,8 @@ internal sealed class ParsedJob
         ReadHeaders(JobContent.Find(job.Content, ContentField.Headers));
         var dependencies = new DependencyList(job.DependsOn);
         RunsAfterFailure = dependencies.RunsAfterFailure;
-        while (dependencies.MoveNext()) DependsOn.Add(dependencies.Current);
+        while (dependencies.MoveNext())
+            DependsOn.Add(dependencies.Current);
     }
 
     public PayloadKind Kind { get; }
@@ -74,7 +75,8 @@ internal sealed class ParsedJob
 
     private void ReadTags(ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty) return;
+        if (encoded.IsEmpty)
+            return;
         var reader = new MessagePackReader(encoded);
         Assert.True(reader.TryReadArrayHeader(out int count));
         for (int i = 0; i < count; i++)
@@ -86,7 +88,8 @@ internal sealed class ParsedJob
 
     private void ReadHeaders(ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty) return;
+        if (encoded.IsEmpty)
+            return;
         var reader = new MessagePackReader(encoded);
         Assert.True(reader.TryReadMapHeader(out int count));
         for (int i = 0; i < count; i++)

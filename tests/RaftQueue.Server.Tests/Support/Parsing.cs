@@ -8,15 +8,28 @@ namespace RaftQueue.Server.Tests.Support;
 /// <summary>Runs the request body parsers without a server.</summary>
 internal static class Parsing
 {
-    public static Problem? Enqueue(string json, out RequestScratch scratch, RequestLimits? limits = null, string? traceParent = null) =>
-        Enqueue(Encoding.UTF8.GetBytes(json), BodyFormat.Json, out scratch, limits, traceParent);
+    public static Problem? Enqueue(
+        string json,
+        out RequestScratch scratch,
+        RequestLimits? limits = null,
+        string? traceParent = null
+    ) => Enqueue(Encoding.UTF8.GetBytes(json), BodyFormat.Json, out scratch, limits, traceParent);
 
     public static Problem? Enqueue(
-        byte[] body, BodyFormat format, out RequestScratch scratch, RequestLimits? limits = null, string? traceParent = null)
+        byte[] body,
+        BodyFormat format,
+        out RequestScratch scratch,
+        RequestLimits? limits = null,
+        string? traceParent = null
+    )
     {
         scratch = Receive(body);
         byte[] trace = Encoding.ASCII.GetBytes(traceParent ?? "");
-        return BodyParsing.Run(new EnqueueRequest(limits ?? new RequestLimits(), scratch, "q"u8.ToArray(), null, trace), scratch, format);
+        return BodyParsing.Run(
+            new EnqueueRequest(limits ?? new RequestLimits(), scratch, "q"u8.ToArray(), null, trace),
+            scratch,
+            format
+        );
     }
 
     public static Problem? Lease(byte[] body, BodyFormat format)
@@ -48,7 +61,11 @@ internal static class Parsing
     public static Problem? Settings(byte[] body, out RequestScratch scratch)
     {
         scratch = Receive(body);
-        return BodyParsing.Run(new QueueSettingsRequest(new RequestLimits(), scratch, "q"u8.ToArray(), replaceAll: true), scratch, BodyFormat.Json);
+        return BodyParsing.Run(
+            new QueueSettingsRequest(new RequestLimits(), scratch, "q"u8.ToArray(), replaceAll: true),
+            scratch,
+            BodyFormat.Json
+        );
     }
 
     /// <summary>
@@ -57,7 +74,10 @@ internal static class Parsing
     /// </summary>
     public static List<ParsedJob> Jobs(RequestScratch scratch)
     {
-        Assert.True(EnqueueCommand.TryRead(scratch.Command.WrittenSpan, out EnqueueCommand command), "apply can read the command");
+        Assert.True(
+            EnqueueCommand.TryRead(scratch.Command.WrittenSpan, out EnqueueCommand command),
+            "apply can read the command"
+        );
         var jobs = new List<ParsedJob>();
         MessagePackReader reader = command.Jobs;
         for (int i = 0; i < command.Count; i++)

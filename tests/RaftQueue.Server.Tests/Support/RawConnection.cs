@@ -18,7 +18,8 @@ internal sealed class RawConnection : IDisposable
     public static async Task<RawConnection> OpenAsync(Uri address, int? receiveBufferBytes = null)
     {
         var client = new TcpClient();
-        if (receiveBufferBytes is { } bytes) client.ReceiveBufferSize = bytes;
+        if (receiveBufferBytes is { } bytes)
+            client.ReceiveBufferSize = bytes;
         await client.ConnectAsync(address.Host, address.Port);
         return new RawConnection(client);
     }
@@ -58,7 +59,8 @@ internal sealed class RawConnection : IDisposable
             while (true)
             {
                 int count = await _stream.ReadAsync(buffer, timeout.Token);
-                if (count == 0) return text.ToString();
+                if (count == 0)
+                    return text.ToString();
                 text.Append(Encoding.Latin1.GetString(buffer, 0, count));
             }
         }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Server.Hosting;
 using RaftQueue.Cli.Tests;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Tests.Support;
 
@@ -13,9 +13,7 @@ public sealed class TestNode : IAsyncLifetime
     private RaftQueueHost? _host;
 
     public TestNode()
-        : this([])
-    {
-    }
+        : this([]) { }
 
     internal TestNode(Dictionary<string, string?> extra) => _extra = extra;
 
@@ -24,10 +22,11 @@ public sealed class TestNode : IAsyncLifetime
 
     public RaftQueueHost Host => _host!;
 
-    public HttpClient Http { get; } = new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), UseCookies = false })
-    {
-        Timeout = TimeSpan.FromSeconds(60),
-    };
+    public HttpClient Http { get; } =
+        new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), UseCookies = false })
+        {
+            Timeout = TimeSpan.FromSeconds(60),
+        };
 
     public async Task InitializeAsync()
     {
@@ -48,7 +47,8 @@ public sealed class TestNode : IAsyncLifetime
             ["RaftQueue:RequestTimeoutMs"] = "30000",
             ["Logging:LogLevel:Default"] = "Warning",
         };
-        foreach ((string name, string? value) in _extra) settings[name] = value;
+        foreach ((string name, string? value) in _extra)
+            settings[name] = value;
         Peer = settings["RaftQueue:Peer"]!;
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         _host = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
@@ -59,8 +59,10 @@ public sealed class TestNode : IAsyncLifetime
     public async Task DisposeAsync()
     {
         Http.Dispose();
-        if (_host is not null) await _host.StopAsync("the test is over");
-        if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
+        if (_host is not null)
+            await _host.StopAsync("the test is over");
+        if (Directory.Exists(_directory))
+            Directory.Delete(_directory, recursive: true);
     }
 
     private Task WaitUntilReadyAsync() =>

@@ -31,11 +31,13 @@ internal static class Unpack
                 return bytes.ToArray();
             case MessagePackType.Array when reader.TryReadArrayHeader(out int count):
                 var items = new List<object?>();
-                for (int i = 0; i < count; i++) items.Add(Read(ref reader));
+                for (int i = 0; i < count; i++)
+                    items.Add(Read(ref reader));
                 return items;
             case MessagePackType.Map when reader.TryReadMapHeader(out int pairs):
                 var members = new Dictionary<string, object?>();
-                for (int i = 0; i < pairs; i++) members.Add((string)Read(ref reader)!, Read(ref reader));
+                for (int i = 0; i < pairs; i++)
+                    members.Add((string)Read(ref reader)!, Read(ref reader));
                 return members;
             default:
                 throw new InvalidDataException($"{reader.NextType} at {reader.Position}");

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Server.Hosting;
 using RaftQueue.Cli.Tests;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Sqs.Tests.Support;
 
@@ -40,12 +40,14 @@ internal sealed class PairOfNodes : IAsyncDisposable
 
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         _hosts[id - 1] = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
-        if (id == 1) Http.BaseAddress = _hosts[0]!.Address;
+        if (id == 1)
+            Http.BaseAddress = _hosts[0]!.Address;
     }
 
     public async Task StopAsync(int id)
     {
-        if (_hosts[id - 1] is { } host) await host.StopAsync("the test wants it");
+        if (_hosts[id - 1] is { } host)
+            await host.StopAsync("the test wants it");
         _hosts[id - 1] = null;
     }
 
@@ -54,7 +56,8 @@ internal sealed class PairOfNodes : IAsyncDisposable
         Http.Dispose();
         await StopAsync(2);
         await StopAsync(1);
-        if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
+        if (Directory.Exists(_directory))
+            Directory.Delete(_directory, recursive: true);
     }
 
     private static string FreeAddress() => $"127.0.0.1:{Scratch.FreePorts(1)}";

@@ -7,24 +7,46 @@ namespace RaftQueue.Sqs.Tests.Support;
 /// <summary>Helpers that send requests in the same format as the AWS SDKs.</summary>
 internal static class SqsCalls
 {
-    public const string Signature = "AWS4-HMAC-SHA256 Credential=anything/20261222/us-east-1/sqs/aws4_request, SignedHeaders=host;x-amz-date, Signature=00";
+    public const string Signature =
+        "AWS4-HMAC-SHA256 Credential=anything/20261222/us-east-1/sqs/aws4_request, SignedHeaders=host;x-amz-date, Signature=00";
 
     private static readonly XNamespace Sqs = "http://queue.amazonaws.com/doc/2012-11-05/";
 
     /// <summary>Sends a JSON protocol request, as botocore and current SDKs do.</summary>
-    public static Task<Reply> JsonAsync(this HttpClient http, string action, string body, params (string Name, string Value)[] headers) =>
-        http.SendAsync(HttpMethod.Post, "/", Encoding.UTF8.GetBytes(body), "application/x-amz-json-1.0", [("X-Amz-Target", $"AmazonSQS.{action}"), ("Authorization", Signature), .. headers]);
+    public static Task<Reply> JsonAsync(
+        this HttpClient http,
+        string action,
+        string body,
+        params (string Name, string Value)[] headers
+    ) =>
+        http.SendAsync(
+            HttpMethod.Post,
+            "/",
+            Encoding.UTF8.GetBytes(body),
+            "application/x-amz-json-1.0",
+            [("X-Amz-Target", $"AmazonSQS.{action}"), ("Authorization", Signature), .. headers]
+        );
 
     /// <summary>Sends a query protocol request, as older SDKs do. Some of them post to the queue's URL.</summary>
-    public static Task<Reply> FormAsync(this HttpClient http, string form, string path = "/") => http.SendAsync(
-        HttpMethod.Post, path, Encoding.UTF8.GetBytes($"{form}&Version=2012-11-05"), "application/x-www-form-urlencoded; charset=utf-8", ("Authorization", Signature));
+    public static Task<Reply> FormAsync(this HttpClient http, string form, string path = "/") =>
+        http.SendAsync(
+            HttpMethod.Post,
+            path,
+            Encoding.UTF8.GetBytes($"{form}&Version=2012-11-05"),
+            "application/x-www-form-urlencoded; charset=utf-8",
+            ("Authorization", Signature)
+        );
 
-    public static string AddressOf(this HttpClient http, string queue) => new Uri(http.BaseAddress!, $"/000000000000/{queue}").ToString();
+    public static string AddressOf(this HttpClient http, string queue) =>
+        new Uri(http.BaseAddress!, $"/000000000000/{queue}").ToString();
 
     /// <summary>Sends a message and returns its id.</summary>
     public static async Task<string> SendTextAsync(this HttpClient http, string queue, string body)
     {
-        Reply sent = await http.JsonAsync("SendMessage", new JsonObject { ["QueueUrl"] = http.AddressOf(queue), ["MessageBody"] = body }.ToJsonString());
+        Reply sent = await http.JsonAsync(
+            "SendMessage",
+            new JsonObject { ["QueueUrl"] = http.AddressOf(queue), ["MessageBody"] = body }.ToJsonString()
+        );
         Assert.Equal(200, sent.Status);
         return sent.Json["MessageId"]!.GetValue<string>();
     }

@@ -19,15 +19,28 @@ internal static class CallRate
     {
         long done = 0;
         long start = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
-        {
-            while (Stopwatch.GetElapsedTime(start) < duration) Interlocked.Add(ref done, await call().ConfigureAwait(false));
-        }))).ConfigureAwait(false);
+        await Task.WhenAll(
+                Enumerable
+                    .Range(0, callers)
+                    .Select(_ =>
+                        Task.Run(async () =>
+                        {
+                            while (Stopwatch.GetElapsedTime(start) < duration)
+                                Interlocked.Add(ref done, await call().ConfigureAwait(false));
+                        })
+                    )
+            )
+            .ConfigureAwait(false);
         return done / Stopwatch.GetElapsedTime(start).TotalSeconds;
     }
 
     /// <summary>Runs two measurements alternately and returns the median of each, excluding the warm-up rounds.</summary>
-    public static async Task<(double One, double Other)> CompareAsync(int warmUpRounds, int rounds, Func<Task<double>> one, Func<Task<double>> other)
+    public static async Task<(double One, double Other)> CompareAsync(
+        int warmUpRounds,
+        int rounds,
+        Func<Task<double>> one,
+        Func<Task<double>> other
+    )
     {
         var ones = new List<double>();
         var others = new List<double>();
@@ -35,7 +48,8 @@ internal static class CallRate
         {
             double first = await one().ConfigureAwait(false);
             double second = await other().ConfigureAwait(false);
-            if (round < warmUpRounds) continue;
+            if (round < warmUpRounds)
+                continue;
             ones.Add(first);
             others.Add(second);
         }

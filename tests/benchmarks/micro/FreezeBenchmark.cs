@@ -14,22 +14,26 @@ internal static class FreezeBenchmark
     {
         IDisk disk = SystemDisk.Create();
         disk.CreateDirectory(directory);
-        using CheckpointFile file = CheckpointFile.OpenOrCreate(disk, Path.Combine(directory, "checkpoint"), new CheckpointOptions());
+        using CheckpointFile file = CheckpointFile.OpenOrCreate(
+            disk,
+            Path.Combine(directory, "checkpoint"),
+            new CheckpointOptions()
+        );
         using PageStore store = PageStore.Create(new PageStoreOptions { MaxResidentPages = residentPages }, file);
-        while (store.AllocatedPages < pages) store.Allocate();
+        while (store.AllocatedPages < pages)
+            store.Allocate();
         // The first round is small and serves as the JIT warm-up.
         for (int round = 0; round < 5; round++)
         {
             int changed = round % 2 == 1 ? pages : 100;
-            for (uint page = 1; page <= changed; page++) Touch(store, page);
+            for (uint page = 1; page <= changed; page++)
+                Touch(store, page);
             long begin = Stopwatch.GetTimestamp();
             FrozenPages frozen = store.Freeze(new CheckpointInfo { Index = new LogIndex(round + 1), Term = new Term(1) });
             double freezeMs = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;
             var meter = new Meter();
             using CheckpointWriter writer = file.BeginWrite(frozen);
-            while (writer.RunOnce())
-            {
-            }
+            while (writer.RunOnce()) { }
 
             writer.Commit();
             double writeMs = meter.WallMs;
@@ -37,9 +41,11 @@ internal static class FreezeBenchmark
             bool open = store.IsFrozen;
             double settleMs = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;
             Meter.Report(
-                $"{changed} of {pages} pages changed: freeze {freezeMs:F3} ms, written in {writeMs:F0} ms (CPU {meter.CpuMs:F0} ms,"
-                + $" {writer.BlocksWritten} blocks), settled in {settleMs:F3} ms, {(open ? "still frozen" : "complete")},"
-                + $" file {file.FileBytes >> 20} MiB, resident {Meter.ResidentMiB} MiB");
+                $"{changed} of {pages} pages changed: freeze {freezeMs:F3} ms, "
+                    + $"written in {writeMs:F0} ms (CPU {meter.CpuMs:F0} ms,"
+                    + $" {writer.BlocksWritten} blocks), settled in {settleMs:F3} ms, {(open ? "still frozen" : "complete")},"
+                    + $" file {file.FileBytes >> 20} MiB, resident {Meter.ResidentMiB} MiB"
+            );
         }
 
         Meter.Report($"peak {Meter.PeakMiB} MiB; {store.Counters}");

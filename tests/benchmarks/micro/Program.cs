@@ -20,6 +20,8 @@ if (args is not [var what, var directory, var count, var budget])
 
 long number = long.Parse(count, CultureInfo.InvariantCulture);
 int pages = int.Parse(budget, CultureInfo.InvariantCulture) * 256;
-if (what == "freeze") FreezeBenchmark.Run(directory, (int)number, pages);
-else StateBenchmark.Run(directory, number, pages);
+if (what == "freeze")
+    FreezeBenchmark.Run(directory, (int)number, pages);
+else
+    StateBenchmark.Run(directory, number, pages);
 return 0;

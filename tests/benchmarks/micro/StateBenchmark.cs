@@ -85,7 +85,8 @@ internal sealed class StateBenchmark : IDisposable
 
     private void Evict()
     {
-        foreach (PageStore pages in _evictionRequests.GetConsumingEnumerable()) pages.WriteNextBatch();
+        foreach (PageStore pages in _evictionRequests.GetConsumingEnumerable())
+            pages.WriteNextBatch();
     }
 
     private void Fill(long jobs)
@@ -96,7 +97,8 @@ internal sealed class StateBenchmark : IDisposable
         {
             _isWarmUp = _checkpoints < 2;
             bytes += Apply(CommandType.Enqueue, WriteBatch);
-            if (bytes < CheckpointBytes || _writing is { IsAlive: true }) continue;
+            if (bytes < CheckpointBytes || _writing is { IsAlive: true })
+                continue;
             bytes = 0;
             Checkpoint();
         }
@@ -108,11 +110,15 @@ internal sealed class StateBenchmark : IDisposable
         PageCounters pages = _pages.Counters;
         Meter.Report(
             $"{jobs} jobs in {meter.WallMs / 1000:F1} s (CPU {meter.CpuMs / 1000:F1} s), {_checkpoints} checkpoints,"
-            + $" longest freeze {Text(_longestFreeze)}, longest step afterwards {Text(_longestSettle)}, longest entry {Text(_longestEntry)}");
+                + $" longest freeze {Text(_longestFreeze)}, longest step afterwards {Text(_longestSettle)}, "
+                + $"longest entry {Text(_longestEntry)}"
+        );
         Meter.Report(
             $"{(double)pages.AllocatedPages * PageStore.PageSize / jobs:F1} bytes per job, {pages.AllocatedPages} pages;"
-            + $" file {_file.FileBytes >> 20} MiB ({_file.FileBytes / (double)(pages.AllocatedPages * PageStore.PageSize):F2} of the state);"
-            + $" resident {Meter.ResidentMiB} MiB; {pages}");
+                + $" file {_file.FileBytes >> 20} MiB "
+                + $"({_file.FileBytes / (double)(pages.AllocatedPages * PageStore.PageSize):F2} of the state);"
+                + $" resident {Meter.ResidentMiB} MiB; {pages}"
+        );
     }
 
     private void Reopen()
@@ -127,7 +133,8 @@ internal sealed class StateBenchmark : IDisposable
         _jobs = JobStore.Open(_pages);
         Meter.Report(
             $"opened in {meter.WallMs:F0} ms (CPU {meter.CpuMs:F0} ms), {meter.ReadBytes >> 10} KiB read,"
-            + $" {_pages.Counters.ResidentPages} pages of {_pages.AllocatedPages} in memory, {_jobs.JobCount} jobs");
+                + $" {_pages.Counters.ResidentPages} pages of {_pages.AllocatedPages} in memory, {_jobs.JobCount} jobs"
+        );
     }
 
     private void ReadAtRandom(long jobs, int reads)
@@ -141,13 +148,15 @@ internal sealed class StateBenchmark : IDisposable
             long record = _random.NextBelow(jobs);
             long slot = ((record / 42) << 6 | (record % 42)) + 1;
             _body.Clear();
-            if (_jobs.TryWriteJob(new JobId((ulong)record + 1, new ShardId(0), slot), true, new MessagePackWriter(_body))) found++;
+            if (_jobs.TryWriteJob(new JobId((ulong)record + 1, new ShardId(0), slot), true, new MessagePackWriter(_body)))
+                found++;
         }
 
         long cold = _pages.Counters.ColdReads - before;
         Meter.Report(
             $"{reads} random reads ({found} found): {cold} cold pages, {meter.CpuMs * 1000 / cold:F1} us CPU"
-            + $" and {meter.WallMs * 1000 / cold:F1} us wall time per cold page, including all overhead");
+                + $" and {meter.WallMs * 1000 / cold:F1} us wall time per cold page, including all overhead"
+        );
     }
 
     /// <summary>
@@ -175,8 +184,11 @@ internal sealed class StateBenchmark : IDisposable
             double thousands = rounds * Jobs / 1000.0;
             cold = _pages.Counters.ColdReads - cold;
             Meter.Report(
-                $"{rounds * Jobs} jobs leased ahead and rescheduled: {(ThreadTime.Ms - begin) / thousands:F2} ms thread CPU per thousand,"
-                + $" {leasing / thousands:F2} for leasing, {meter.CpuMs / thousands:F2} process CPU; {cold / thousands:F0} cold pages per thousand");
+                $"{rounds * Jobs} jobs leased ahead and rescheduled: "
+                    + $"{(ThreadTime.Ms - begin) / thousands:F2} ms thread CPU per thousand,"
+                    + $" {leasing / thousands:F2} for leasing, {meter.CpuMs / thousands:F2} process CPU; "
+                    + $"{cold / thousands:F0} cold pages per thousand"
+            );
         }
     }
 
@@ -193,9 +205,12 @@ internal sealed class StateBenchmark : IDisposable
         CommandResult granted = _output.Results[0];
         Invariant.That(
             CommandResultReader.TryRead(_output.Encoded(granted), out CommandResultReader result)
-                && result.Body.TryReadArrayHeader(out int count) && count > 0,
-            "jobs are leased");
-        while (GrantView.TryRead(ref result.Body, out GrantView grant)) leases.Add(new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence));
+                && result.Body.TryReadArrayHeader(out int count)
+                && count > 0,
+            "jobs are leased"
+        );
+        while (GrantView.TryRead(ref result.Body, out GrantView grant))
+            leases.Add(new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence));
     }
 
     private void WriteReschedules(MessagePackWriter writer, List<LeaseReference> leases)
@@ -211,7 +226,12 @@ internal sealed class StateBenchmark : IDisposable
         payload.Fill((byte)'1');
         EnqueueCommand.WriteStart(writer, default, "scheduled"u8, single: false, Batch);
         for (int i = 0; i < Batch; i++)
-            new JobSpec { PayloadKind = PayloadKind.Json, Payload = payload, DelayMs = 3_600_000 + _random.NextBelow(MonthMs) }.Write(writer);
+            new JobSpec
+            {
+                PayloadKind = PayloadKind.Json,
+                Payload = payload,
+                DelayMs = 3_600_000 + _random.NextBelow(MonthMs),
+            }.Write(writer);
     }
 
     private int Apply(CommandType type, Action<MessagePackWriter> write)
@@ -222,12 +242,21 @@ internal sealed class StateBenchmark : IDisposable
         var frame = new CommandFrame((ushort)type, _output.Local, (ulong)++_index, _body.WrittenSpan);
         int length = frame.Write(entry.AsSpan(EntryHeader.Size));
         var header = new EntryHeader(
-            EntryHeader.CurrentFormat, EntryHeader.CurrentApplyLevel, new ShardId(0), 1, new Term(1), new LogIndex(_index), StartMs, length);
+            EntryHeader.CurrentFormat,
+            EntryHeader.CurrentApplyLevel,
+            new ShardId(0),
+            1,
+            new Term(1),
+            new LogIndex(_index),
+            StartMs,
+            length
+        );
         header.Seal(entry);
         _output.Clear();
         Longest(ref _longestEntry, () => _jobs.Apply(header, entry, _output));
         Longest(ref _longestSettle, () => _pages.CleanUpStep());
-        if (_pages.NeedsMaintenance && _maintenance.IsCompleted) _maintenance = Task.Run(() => _pages.MaintainFile());
+        if (_pages.NeedsMaintenance && _maintenance.IsCompleted)
+            _maintenance = Task.Run(() => _pages.MaintainFile());
         return entry.Length;
     }
 
@@ -236,7 +265,8 @@ internal sealed class StateBenchmark : IDisposable
         double cpu = ThreadTime.Ms;
         long begin = Stopwatch.GetTimestamp();
         work();
-        if (_isWarmUp) return;
+        if (_isWarmUp)
+            return;
         longest.WallMs = Math.Max(longest.WallMs, Stopwatch.GetElapsedTime(begin).TotalMilliseconds);
         longest.CpuMs = Math.Max(longest.CpuMs, ThreadTime.Ms - cpu);
     }
@@ -245,22 +275,23 @@ internal sealed class StateBenchmark : IDisposable
 
     private void Checkpoint()
     {
-        if (_pages.IsFrozen) return;
+        if (_pages.IsFrozen)
+            return;
         FrozenPages? frozen = null;
-        Longest(ref _longestFreeze, () => frozen = _pages.Freeze(new CheckpointInfo
-        {
-            Index = _jobs.AppliedIndex,
-            Term = _jobs.AppliedTerm,
-            TimestampMs = _jobs.LastTimestampMs,
-            StateHash = _jobs.StateHash,
-        }));
+        Longest(ref _longestFreeze, () => frozen = _pages.Freeze(
+                new CheckpointInfo
+                {
+                    Index = _jobs.AppliedIndex,
+                    Term = _jobs.AppliedTerm,
+                    TimestampMs = _jobs.LastTimestampMs,
+                    StateHash = _jobs.StateHash,
+                }
+            ));
         _checkpoints++;
         CheckpointWriter writer = _file.BeginWrite(frozen!);
         _writing = new Thread(() =>
         {
-            while (writer.RunOnce())
-            {
-            }
+            while (writer.RunOnce()) { }
 
             writer.Commit();
         });

@@ -11,7 +11,8 @@ internal static partial class ThreadTime
     {
         get
         {
-            if (GetTime(ThreadCpuClock, out Time time) != 0) throw new InvalidOperationException("the thread's clock cannot be read");
+            if (GetTime(ThreadCpuClock, out Time time) != 0)
+                throw new InvalidOperationException("the thread's clock cannot be read");
             return (time.Seconds * 1e3) + (time.Nanoseconds / 1e6);
         }
     }

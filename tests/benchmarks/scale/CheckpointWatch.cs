@@ -16,7 +16,8 @@ internal sealed class CheckpointWatch : IDisposable
     public CheckpointWatch(Cluster cluster)
     {
         _nodes = [.. cluster.Running];
-        foreach (ClusterNode node in _nodes) _before.Add((node.Id, ShardNumbers.Of(node)?.CheckpointIndex ?? 0));
+        foreach (ClusterNode node in _nodes)
+            _before.Add((node.Id, ShardNumbers.Of(node)?.CheckpointIndex ?? 0));
         _thread = new Thread(Run);
         _thread.Start();
     }
@@ -26,7 +27,8 @@ internal sealed class CheckpointWatch : IDisposable
         _stop.Set();
         _thread.Join();
         _stop.Dispose();
-        foreach (ClusterNode node in _nodes) Report(node);
+        foreach (ClusterNode node in _nodes)
+            Report(node);
     }
 
     private void Run()
@@ -35,7 +37,10 @@ internal sealed class CheckpointWatch : IDisposable
         {
             foreach (ClusterNode node in _nodes)
             {
-                if (ShardNumbers.Of(node) is { CheckpointIndex: > 0 } numbers && !_before.Contains((node.Id, numbers.CheckpointIndex)))
+                if (
+                    ShardNumbers.Of(node) is { CheckpointIndex: > 0 } numbers
+                    && !_before.Contains((node.Id, numbers.CheckpointIndex))
+                )
                     _seen[(node.Id, numbers.CheckpointIndex)] = numbers;
             }
         }
@@ -44,13 +49,18 @@ internal sealed class CheckpointWatch : IDisposable
     private void Report(ClusterNode node)
     {
         List<ShardNumbers> written = [.. _seen.Where(pair => pair.Key.Node == node.Id).Select(pair => pair.Value)];
-        string checkpoints = written.Count == 0
-            ? "no checkpoint"
-            : $"{written.Count} checkpoints of {written.Average(each => each.CheckpointMs) / 1000:0.0} s (at most {written.Max(each => each.CheckpointMs) / 1000.0:0.0}) "
-                + $"and {written.Average(each => each.CheckpointBytes) / 1048576:0} MiB (at most {written.Max(each => each.CheckpointBytes) / 1048576.0:0})";
+        string checkpoints =
+            written.Count == 0
+                ? "no checkpoint"
+                : $"{written.Count} checkpoints of {written.Average(each => each.CheckpointMs) / 1000:0.0} s (at most "
+                    + $"{written.Max(each => each.CheckpointMs) / 1000.0:0.0}) "
+                    + $"and {written.Average(each => each.CheckpointBytes) / 1048576:0} MiB (at most "
+                    + $"{written.Max(each => each.CheckpointBytes) / 1048576.0:0})";
         ShardNumbers? now = ShardNumbers.Of(node);
         Console.WriteLine(
-            $"  meanwhile node {node.Id}: {checkpoints}; longest apply pause since startup: {now?.LongestPauseUs / 1000.0:0.0} ms for a checkpoint, "
-            + $"{now?.LongestEvictionUs / 1000.0:0.0} ms for an eviction; {now?.EvictionWaits} eviction waits");
+            $"  meanwhile node {node.Id}: {checkpoints}; longest apply pause since startup: "
+                + $"{now?.LongestPauseUs / 1000.0:0.0} ms for a checkpoint, "
+                + $"{now?.LongestEvictionUs / 1000.0:0.0} ms for an eviction; {now?.EvictionWaits} eviction waits"
+        );
     }
 }

@@ -35,16 +35,21 @@ internal sealed class ClusterSamples : IDisposable
 
     private void Run()
     {
-        StreamWriter[] files = [.. _cluster.All.Select(node => new StreamWriter(Path.Combine(_directory, $"cluster{node.Id}.jsonl")))];
+        StreamWriter[] files =
+        [
+            .. _cluster.All.Select(node => new StreamWriter(Path.Combine(_directory, $"cluster{node.Id}.jsonl"))),
+        ];
         while (!_stop.Wait(PollInterval))
         {
             for (int i = 0; i < files.Length; i++)
             {
-                if (_cluster.All[i].TryGet("/v1/cluster", out byte[] body)) Append(files[i], body);
+                if (_cluster.All[i].TryGet("/v1/cluster", out byte[] body))
+                    Append(files[i], body);
             }
         }
 
-        foreach (StreamWriter file in files) file.Dispose();
+        foreach (StreamWriter file in files)
+            file.Dispose();
     }
 
     private static void Append(StreamWriter file, byte[] body)

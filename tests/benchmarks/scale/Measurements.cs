@@ -17,9 +17,16 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
             double mib = Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0;
             double highest = Field($"/proc/{node.ProcessId}/status", "VmHWM:") / 1024.0;
             Console.WriteLine(
-                $"  {label}: node {node.Id} resident {mib:0} MiB (highest {highest:0}), data {DirectoryMiB(Path.Combine(node.DataDirectory, "shard-0")):0} MiB, "
-                + $"log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB, read from disk {ReadMiB(node, "read_bytes:"):0} MiB of {ReadMiB(node, "rchar:"):0} MiB requested (the rest came from the page cache)");
-            verdict.Check($"{label}: node {node.Id} stays within budget + {OverheadMiB} MiB (peak {highest:0} MiB)", highest <= options.BudgetMiB + OverheadMiB);
+                $"  {label}: node {node.Id} resident {mib:0} MiB (highest {highest:0}), "
+                    + $"data {DirectoryMiB(Path.Combine(node.DataDirectory, "shard-0")):0} MiB, "
+                    + $"log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB, read from disk "
+                    + $"{ReadMiB(node, "read_bytes:"):0} MiB of {ReadMiB(node, "rchar:"):0} MiB requested (the rest came "
+                    + $"from the page cache)"
+            );
+            verdict.Check(
+                $"{label}: node {node.Id} stays within budget + {OverheadMiB} MiB (peak {highest:0} MiB)",
+                highest <= options.BudgetMiB + OverheadMiB
+            );
         }
     }
 
@@ -30,21 +37,30 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
     {
         foreach (ClusterNode node in cluster.Running)
         {
-            if (ShardNumbers.Of(node) is not { } numbers) continue;
+            if (ShardNumbers.Of(node) is not { } numbers)
+                continue;
             double live = numbers.Allocated * 4096.0;
-            double file = new FileInfo(Path.Combine(node.DataDirectory, "shard-0", "checkpoint")).Length; // small before the first checkpoint
+            // small before the first checkpoint
+            double file = new FileInfo(Path.Combine(node.DataDirectory, "shard-0", "checkpoint")).Length;
             Console.WriteLine(
-                $"  node {node.Id}: {live / jobs:0.0} bytes per job in {numbers.Allocated:N0} pages, {numbers.Resident:N0} of them in memory, {numbers.ColdReads:N0} cold reads; "
-                + $"stale and free space in the file {Math.Max(0, file - live) / 1048576:0} MiB ({file / live:0.00} times the state), log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB");
+                $"  node {node.Id}: {live / jobs:0.0} bytes per job in {numbers.Allocated:N0} pages, "
+                    + $"{numbers.Resident:N0} of them in memory, {numbers.ColdReads:N0} cold reads; "
+                    + $"stale and free space in the file {Math.Max(0, file - live) / 1048576:0} MiB ({file / live:0.00} "
+                    + $"times the state), log {DirectoryMiB(Path.Combine(node.DataDirectory, "wal")):0} MiB"
+            );
         }
 
-        Console.WriteLine($"  page cache of the machine {Field("/proc/meminfo", "Cached:") / 1024:0} MiB, free {Field("/proc/meminfo", "MemFree:") / 1024:0} MiB");
+        Console.WriteLine(
+            $"  page cache of the machine {Field("/proc/meminfo", "Cached:") / 1024:0} MiB, "
+                + $"free {Field("/proc/meminfo", "MemFree:") / 1024:0} MiB"
+        );
     }
 
     /// <summary>Returns the number of a queue's jobs in the given states, from a single consistent read.</summary>
     public long Count(string queue, params string[] states)
     {
-        if (!cluster.Running[0].TryGet($"/v1/queues/{queue}", out byte[] body)) throw new IOException($"Queue {queue} cannot be read.");
+        if (!cluster.Running[0].TryGet($"/v1/queues/{queue}", out byte[] body))
+            throw new IOException($"Queue {queue} cannot be read.");
         using JsonDocument document = JsonDocument.Parse(body);
         JsonElement counts = document.RootElement.GetProperty("counts");
         return states.Sum(state => counts.GetProperty(state).GetInt64());
@@ -53,7 +69,8 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
     /// <summary>Returns the term of the only shard, as reported by the first running node.</summary>
     public long Term()
     {
-        if (!cluster.Running[0].TryGet("/v1/cluster", out byte[] body)) throw new IOException("The cluster status cannot be read.");
+        if (!cluster.Running[0].TryGet("/v1/cluster", out byte[] body))
+            throw new IOException("The cluster status cannot be read.");
         using JsonDocument document = JsonDocument.Parse(body);
         return document.RootElement.GetProperty("shards")[0].GetProperty("term").GetInt64();
     }
@@ -64,27 +81,41 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
     /// </summary>
     public bool Check(ClusterNode node, long jobs)
     {
-        var start = new ProcessStartInfo(options.Program) { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
-        foreach (string argument in new[] { "check", node.DataDirectory }) start.ArgumentList.Add(argument);
+        var start = new ProcessStartInfo(options.Program)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
+        foreach (string argument in new[] { "check", node.DataDirectory })
+            start.ArgumentList.Add(argument);
         long begin = Stopwatch.GetTimestamp();
         using Process process = Process.Start(start)!;
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         string progress = process.StandardError.ReadToEnd();
         process.WaitForExit();
         string[] lines = progress.Split('\n');
-        long pages = lines.Where(line => line.Contains("checkpoint at index", StringComparison.Ordinal) && line.EndsWith(" pages", StringComparison.Ordinal))
+        long pages = lines
+            .Where(line =>
+                line.Contains("checkpoint at index", StringComparison.Ordinal)
+                && line.EndsWith(" pages", StringComparison.Ordinal)
+            )
             .Select(line => long.Parse(line[(line.LastIndexOf(", ", StringComparison.Ordinal) + 2)..^6]))
             .FirstOrDefault();
         Console.WriteLine(
             $"  check of node {node.Id}: exit {process.ExitCode} after {Stopwatch.GetElapsedTime(begin).TotalSeconds:0.0} s; "
-            + $"{pages:N0} pages in the newest checkpoint, {4096.0 * pages / jobs:0.0} bytes per job");
-        if (process.ExitCode != 0) Console.WriteLine(output.GetAwaiter().GetResult());
+                + $"{pages:N0} pages in the newest checkpoint, {4096.0 * pages / jobs:0.0} bytes per job"
+        );
+        if (process.ExitCode != 0)
+            Console.WriteLine(output.GetAwaiter().GetResult());
         return process.ExitCode == 0;
     }
 
-    private static double DirectoryMiB(string directory) => Directory.Exists(directory)
-        ? Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories).Sum(file => new FileInfo(file).Length) / 1048576.0
-        : 0;
+    private static double DirectoryMiB(string directory) =>
+        Directory.Exists(directory)
+            ? Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories).Sum(file => new FileInfo(file).Length)
+                / 1048576.0
+            : 0;
 
     private static double ReadMiB(ClusterNode node, string field) => Field($"/proc/{node.ProcessId}/io", field) / 1048576.0;
 

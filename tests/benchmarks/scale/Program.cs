@@ -8,7 +8,8 @@ var options = new ScaleOptions(args);
 var verdict = new Verdict();
 try
 {
-    if (options.FewJobs < options.Jobs) ScaleRun.Few(options, verdict);
+    if (options.FewJobs < options.Jobs)
+        ScaleRun.Few(options, verdict);
     ScaleRun.Large(options, verdict);
     ScaleRun.Many(options, verdict);
 }

@@ -47,7 +47,8 @@ internal sealed class ScaleOptions
     /// <summary>Gets whether samples of each node's cluster status are saved next to its log.</summary>
     public bool Samples { get; }
 
-    private long Number(string name, long defaultValue) => Array.IndexOf(_arguments, name) is var at and >= 0
-        ? long.Parse(_arguments[at + 1], NumberStyles.AllowThousands, CultureInfo.InvariantCulture)
-        : defaultValue;
+    private long Number(string name, long defaultValue) =>
+        Array.IndexOf(_arguments, name) is var at and >= 0
+            ? long.Parse(_arguments[at + 1], NumberStyles.AllowThousands, CultureInfo.InvariantCulture)
+            : defaultValue;
 }

@@ -55,7 +55,9 @@ internal sealed class ScaleRun
     public static void Many(ScaleOptions options, Verdict verdict)
     {
         using Cluster cluster = Start(options, "many");
-        using ClusterSamples? samples = options.Samples ? new ClusterSamples(cluster, Path.Combine(options.Directory, "many")) : null;
+        using ClusterSamples? samples = options.Samples
+            ? new ClusterSamples(cluster, Path.Combine(options.Directory, "many"))
+            : null;
         var run = new ScaleRun(options, verdict, cluster);
         run.Load(options.Jobs);
         run.Churn(options.Jobs, options.Seconds);
@@ -70,8 +72,14 @@ internal sealed class ScaleRun
     private static Cluster Start(ScaleOptions options, string name)
     {
         var cluster = new Cluster(
-            options.Program, Path.Combine(options.Directory, name), options.Port, $"\"MemoryBudgetMiB\": {options.BudgetMiB}, ");
-        Console.WriteLine($"three processes, budget {options.BudgetMiB} MiB, ready after {cluster.Start().TotalMilliseconds:0} ms");
+            options.Program,
+            Path.Combine(options.Directory, name),
+            options.Port,
+            $"\"MemoryBudgetMiB\": {options.BudgetMiB}, "
+        );
+        Console.WriteLine(
+            $"three processes, budget {options.BudgetMiB} MiB, ready after {cluster.Start().TotalMilliseconds:0} ms"
+        );
         cluster.WaitUntilCaughtUp();
         return cluster;
     }
@@ -79,8 +87,12 @@ internal sealed class ScaleRun
     private void Load(long jobs)
     {
         JsonElement load;
-        using (new CheckpointWatch(_cluster)) load = _bench.Load(Queue, jobs);
-        Console.WriteLine($"{jobs:N0} jobs of 100 bytes over 30 days: {load.GetProperty("seconds").GetDouble():0.0} s, {load.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(load, "enqueue")}");
+        using (new CheckpointWatch(_cluster))
+            load = _bench.Load(Queue, jobs);
+        Console.WriteLine(
+            $"{jobs:N0} jobs of 100 bytes over 30 days: {load.GetProperty("seconds").GetDouble():0.0} s, "
+                + $"{load.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(load, "enqueue")}"
+        );
         CheckJobCount("all jobs exist after the load", jobs);
         _measurements.Resident("loaded");
         _measurements.PrintStorage(jobs);
@@ -90,13 +102,18 @@ internal sealed class ScaleRun
     {
         long term = _measurements.Term();
         JsonElement steady;
-        using (new CheckpointWatch(_cluster)) steady = _bench.Reschedule(Queue, seconds, _options.Rate);
+        using (new CheckpointWatch(_cluster))
+            steady = _bench.Reschedule(Queue, seconds, _options.Rate);
         Console.WriteLine(
-            $"{jobs:N0} jobs, {_options.Rate:N0}/s leased and rescheduled for {seconds} s: {steady.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
-            + $"{Bench.Latencies(steady, "lease")}, {Bench.Latencies(steady, "reschedule")}");
+            $"{jobs:N0} jobs, {_options.Rate:N0}/s leased and rescheduled for {seconds} s: "
+                + $"{steady.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
+                + $"{Bench.Latencies(steady, "lease")}, {Bench.Latencies(steady, "reschedule")}"
+        );
         JsonElement unthrottled = _bench.Reschedule(Queue, Math.Min(_options.Seconds, MaxRateSeconds), null);
         Console.WriteLine(
-            $"{jobs:N0} jobs, at the maximum rate: {unthrottled.GetProperty("jobsPerSecond").GetDouble():N0}/s, {Bench.Latencies(unthrottled, "lease")}, {Bench.Latencies(unthrottled, "reschedule")}");
+            $"{jobs:N0} jobs, at the maximum rate: {unthrottled.GetProperty("jobsPerSecond").GetDouble():N0}/s, "
+                + $"{Bench.Latencies(unthrottled, "lease")}, {Bench.Latencies(unthrottled, "reschedule")}"
+        );
         Console.WriteLine($"  elections meanwhile: {_measurements.Term() - term}");
         CheckJobCount("all jobs exist after the churn", jobs);
         _measurements.Resident("after the churn");
@@ -110,32 +127,42 @@ internal sealed class ScaleRun
     {
         JsonElement work = _bench.Large("large", SecondsOfLargeRequests);
         Console.WriteLine(
-            $"48 connections with 3 MB per request: {work.GetProperty("jobs").GetInt64():N0} jobs enqueued, leased and acked, {work.GetProperty("refused").GetInt64():N0} requests temporarily rejected");
+            $"48 connections with 3 MB per request: {work.GetProperty("jobs").GetInt64():N0} jobs enqueued, "
+                + $"leased and acked, {work.GetProperty("refused").GetInt64():N0} requests temporarily rejected"
+        );
         _measurements.Resident("after large requests");
     }
 
     /// <summary>Lets many jobs (a million by default) become due in the same second while another client enqueues.</summary>
     private void DueTogether()
     {
-        if (_options.SameSecond == 0) return;
+        if (_options.SameSecond == 0)
+            return;
         DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(15 + (_options.SameSecond / 20_000));
         _bench.LoadDueAt("together", _options.SameSecond, due);
-        _verdict.Check("no job is due before its time", DateTimeOffset.UtcNow >= due || _measurements.Count("together", "ready") == 0);
+        _verdict.Check(
+            "no job is due before its time",
+            DateTimeOffset.UtcNow >= due || _measurements.Count("together", "ready") == 0
+        );
         long term = _measurements.Term();
         TimeSpan wait = due - DateTimeOffset.UtcNow - TimeSpan.FromSeconds(2);
-        if (wait > TimeSpan.Zero) Thread.Sleep(wait);
+        if (wait > TimeSpan.Zero)
+            Thread.Sleep(wait);
         using Process other = _bench.StartOtherWork(Math.Min(30, 2 * _options.Seconds));
         long begin = Stopwatch.GetTimestamp();
         while (_measurements.Count("together", "ready") < _options.SameSecond)
         {
-            if (Stopwatch.GetElapsedTime(begin) > RepairTimeout) throw new IOException("The jobs with the same due time did not become ready.");
+            if (Stopwatch.GetElapsedTime(begin) > RepairTimeout)
+                throw new IOException("The jobs with the same due time did not become ready.");
             Thread.Sleep(50);
         }
 
         double late = (DateTimeOffset.UtcNow - due).TotalSeconds;
         JsonElement work = _bench.Result(other);
         Console.WriteLine(
-            $"{_options.SameSecond:N0} jobs due at the same time: all ready {late:0.0} s later, {_measurements.Term() - term} elections, other work meanwhile {Bench.Latencies(work, "enqueue")}");
+            $"{_options.SameSecond:N0} jobs due at the same time: all ready {late:0.0} s later, "
+                + $"{_measurements.Term() - term} elections, other work meanwhile {Bench.Latencies(work, "enqueue")}"
+        );
         _measurements.Resident("after the burst of due jobs");
     }
 
@@ -161,7 +188,8 @@ internal sealed class ScaleRun
         JsonElement work = _bench.Result(load);
         Console.WriteLine(
             $"one node after kill -9 during {_options.Rate:N0}/s: start to ready {string.Join(", ", starts)} s, "
-            + $"meanwhile {Bench.Latencies(work, "lease")}, {Bench.Latencies(work, "reschedule")}");
+                + $"meanwhile {Bench.Latencies(work, "lease")}, {Bench.Latencies(work, "reschedule")}"
+        );
     }
 
     private void Restart()
@@ -196,8 +224,10 @@ internal sealed class ScaleRun
         JsonElement work = _bench.Result(other);
         double fetched = (ShardNumbers.Of(lost)?.FetchedBytes ?? 0) / 1048576.0;
         Console.WriteLine(
-            $"replacing a lost node with an empty one: a caught-up voter after {seconds:0.0} s, {fetched:0} MiB of pages and page table fetched "
-            + $"({fetched / seconds:0} MiB/s), other work at the leader meanwhile {Bench.Latencies(work, "enqueue")}");
+            $"replacing a lost node with an empty one: a caught-up voter after {seconds:0.0} s, "
+                + $"{fetched:0} MiB of pages and page table fetched "
+                + $"({fetched / seconds:0} MiB/s), other work at the leader meanwhile {Bench.Latencies(work, "enqueue")}"
+        );
         _measurements.Resident("after the replacement");
     }
 
@@ -205,9 +235,14 @@ internal sealed class ScaleRun
     {
         ClusterNode follower = Follower();
         CheckJobCount("all jobs exist at the end", _options.Jobs);
-        foreach (ClusterNode node in _cluster.All) node.Send(Signals.Terminate);
-        foreach (ClusterNode node in _cluster.All) _verdict.Check($"node {node.Id} exits with code 0", node.WaitForExit() == 0);
-        _verdict.Check($"the data directory of node {follower.Id} is intact", _measurements.Check(follower, _options.Jobs + _options.SameSecond));
+        foreach (ClusterNode node in _cluster.All)
+            node.Send(Signals.Terminate);
+        foreach (ClusterNode node in _cluster.All)
+            _verdict.Check($"node {node.Id} exits with code 0", node.WaitForExit() == 0);
+        _verdict.Check(
+            $"the data directory of node {follower.Id} is intact",
+            _measurements.Check(follower, _options.Jobs + _options.SameSecond)
+        );
     }
 
     /// <summary>
@@ -225,8 +260,12 @@ internal sealed class ScaleRun
         JsonElement work = _bench.Result(other);
         long after = ShardNumbers.Of(leader)?.Allocated ?? long.MaxValue;
         Console.WriteLine(
-            $"all {_options.Jobs:N0} jobs of the queue purged: {seconds:0.0} s, other work meanwhile {Bench.Latencies(work, "enqueue")}; {before:N0} pages before it, {after:N0} after it");
-        bool isListed = !_cluster.Running[0].TryGet("/v1/queues", out byte[] queues) || Encoding.UTF8.GetString(queues).Contains($"\"name\":\"{Queue}\"", StringComparison.Ordinal);
+            $"all {_options.Jobs:N0} jobs of the queue purged: {seconds:0.0} s, "
+                + $"other work meanwhile {Bench.Latencies(work, "enqueue")}; {before:N0} pages before it, {after:N0} after it"
+        );
+        bool isListed =
+            !_cluster.Running[0].TryGet("/v1/queues", out byte[] queues)
+            || Encoding.UTF8.GetString(queues).Contains($"\"name\":\"{Queue}\"", StringComparison.Ordinal);
         _verdict.Check("the queue is removed with its last job", !isListed);
         _verdict.Check($"a purge frees pages: {after:N0} of {before:N0} are left", after < before);
         _measurements.Resident("after the purge");

@@ -18,11 +18,13 @@ internal sealed record ShardNumbers(
     long CheckpointIndex,
     long CheckpointMs,
     long CheckpointBytes,
-    long FileBytes)
+    long FileBytes
+)
 {
     public static ShardNumbers? Of(ClusterNode node)
     {
-        if (!node.TryGet("/v1/cluster", out byte[] body)) return null;
+        if (!node.TryGet("/v1/cluster", out byte[] body))
+            return null;
         using JsonDocument document = JsonDocument.Parse(body);
         JsonElement pages = document.RootElement.GetProperty("shards")[0].GetProperty("pages");
         long Number(string name) => pages.GetProperty(name).GetInt64();
@@ -39,6 +41,7 @@ internal sealed record ShardNumbers(
             OfCheckpoint("index"),
             OfCheckpoint("durationMs"),
             OfCheckpoint("bytes"),
-            OfCheckpoint("fileBytes"));
+            OfCheckpoint("fileBytes")
+        );
     }
 }

@@ -16,16 +16,19 @@ public sealed class Chromium : IAsyncLifetime
     {
         Assertions.SetDefaultExpectTimeout(30_000);
         _playwright = await Playwright.CreateAsync();
-        _browser = await _playwright.Chromium.LaunchAsync(new()
-        {
-            ExecutablePath = Find(),
-            Args = ["--disable-background-networking", "--disable-quic", "--disable-component-update"],
-        });
+        _browser = await _playwright.Chromium.LaunchAsync(
+            new()
+            {
+                ExecutablePath = Find(),
+                Args = ["--disable-background-networking", "--disable-quic", "--disable-component-update"],
+            }
+        );
     }
 
     public async Task DisposeAsync()
     {
-        if (_browser is not null) await _browser.CloseAsync();
+        if (_browser is not null)
+            await _browser.CloseAsync();
         _playwright?.Dispose();
     }
 
@@ -35,14 +38,17 @@ public sealed class Chromium : IAsyncLifetime
     /// </summary>
     internal async Task VisitAsync(Uri node, string view, Func<IPage, Task> visit)
     {
-        await using IBrowserContext context = await _browser!.NewContextAsync(new() { TimezoneId = "Europe/Berlin", Locale = "en-GB" });
+        await using IBrowserContext context = await _browser!.NewContextAsync(
+            new() { TimezoneId = "Europe/Berlin", Locale = "en-GB" }
+        );
         IPage page = await context.NewPageAsync();
         var errors = new ConcurrentQueue<string>();
         page.PageError += (_, error) => errors.Enqueue(error);
         page.Console += (_, message) =>
         {
             // The browser logs this message for every unsuccessful response, including those that the dashboard expects.
-            if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal)) errors.Enqueue(message.Text);
+            if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
+                errors.Enqueue(message.Text);
         };
         await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
         await visit(page);
@@ -51,10 +57,15 @@ public sealed class Chromium : IAsyncLifetime
 
     private static string Find()
     {
-        if (Environment.GetEnvironmentVariable("CHROMIUM") is { Length: > 0 } named) return named;
-        IEnumerable<string> candidates = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(directory => Path.Combine(directory, "chromium"));
+        if (Environment.GetEnvironmentVariable("CHROMIUM") is { Length: > 0 } named)
+            return named;
+        IEnumerable<string> candidates = (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(':')
+            .Select(directory => Path.Combine(directory, "chromium"));
         return candidates.FirstOrDefault(File.Exists)
-            ?? throw new InvalidOperationException("chromium was not found on the PATH. Install it, or set the CHROMIUM environment variable to its path.");
+            ?? throw new InvalidOperationException(
+                "chromium was not found on the PATH. Install it, or set the CHROMIUM environment variable to its path."
+            );
     }
 }
 

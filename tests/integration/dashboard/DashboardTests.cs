@@ -20,12 +20,19 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await cluster.PutAsync("v1/schedules/often", """{"everyMs":60000,"queue":"reports"}""");
         await chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
         {
-            ILocator runs = page.GetByRole(AriaRole.List).Filter(new() { HasText = "in queue reports" }).GetByRole(AriaRole.Listitem);
+            ILocator runs = page.GetByRole(AriaRole.List)
+                .Filter(new() { HasText = "in queue reports" })
+                .GetByRole(AriaRole.Listitem);
             await Expect(runs.Filter(new() { HasText = "03:00" })).ToContainTextAsync("night");
             await Expect(runs.Filter(new() { HasText = "05:00" })).ToContainTextAsync("early");
             await Expect(runs.Filter(new() { HasText = "often" })).ToHaveCountAsync(1);
             IReadOnlyList<string> texts = await runs.AllInnerTextsAsync();
-            int[] hours = [.. texts.Where(text => !text.Contains("often", StringComparison.Ordinal)).Select(text => text.StartsWith("Today", StringComparison.Ordinal) ? 0 : 1)];
+            int[] hours =
+            [
+                .. texts
+                    .Where(text => !text.Contains("often", StringComparison.Ordinal))
+                    .Select(text => text.StartsWith("Today", StringComparison.Ordinal) ? 0 : 1),
+            ];
             Assert.Equal(hours.Order(), hours);
             await page.GetByRole(AriaRole.Button, new() { Name = "Pause night" }).ClickAsync();
             await Expect(runs.Filter(new() { HasText = "night" })).ToHaveCountAsync(0);
@@ -33,26 +40,33 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     }
 
     [Fact]
-    public async Task AScheduleIsCreatedAndErrorsAppearAtTheirField() => await chromium.VisitAsync(cluster.Http(2), "schedules", async page =>
-    {
-        await page.GetByRole(AriaRole.Button, new() { Name = "New schedule" }).ClickAsync();
-        ILocator form = page.GetByRole(AriaRole.Dialog);
-        await form.GetByLabel("Name").FillAsync("cleanup");
-        await form.GetByLabel("Queue").FillAsync("chores");
-        await form.GetByLabel("Job type").FillAsync("Sweep");
-        await form.GetByLabel("Cron expression").FillAsync("0 25 * * *");
-        await form.GetByLabel("Payload").FillAsync("""{"id":12345678901234567890}""");
-        await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Expect(form.GetByLabel("Cron expression")).ToHaveAccessibleDescriptionAsync("25 is not a valid hour: use 0 to 23.");
-        await form.GetByLabel("Cron expression").FillAsync("0 23 * * *");
-        await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Expect(form).ToHaveCountAsync(0);
-        await page.GetByRole(AriaRole.Button, new() { Name = "Run now: cleanup" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "cleanup" }).GetByRole(AriaRole.Link, new() { Name = "ready" })).ToBeVisibleAsync();
-        JsonElement job = await cluster.JsonAsync("jobs", "chores");
-        Assert.Equal("""{"id":12345678901234567890}""", job.GetProperty("payload").GetRawText());
-        Assert.Equal("Sweep", job.GetProperty("type").GetString());
-    });
+    public async Task AScheduleIsCreatedAndErrorsAppearAtTheirField() =>
+        await chromium.VisitAsync(cluster.Http(2), "schedules", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "New schedule" }).ClickAsync();
+            ILocator form = page.GetByRole(AriaRole.Dialog);
+            await form.GetByLabel("Name").FillAsync("cleanup");
+            await form.GetByLabel("Queue").FillAsync("chores");
+            await form.GetByLabel("Job type").FillAsync("Sweep");
+            await form.GetByLabel("Cron expression").FillAsync("0 25 * * *");
+            await form.GetByLabel("Payload").FillAsync("""{"id":12345678901234567890}""");
+            await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+            await Expect(form.GetByLabel("Cron expression"))
+                .ToHaveAccessibleDescriptionAsync("25 is not a valid hour: use 0 to 23.");
+            await form.GetByLabel("Cron expression").FillAsync("0 23 * * *");
+            await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
+            await Expect(form).ToHaveCountAsync(0);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Run now: cleanup" }).ClickAsync();
+            await Expect(
+                    page.GetByRole(AriaRole.Row)
+                        .Filter(new() { HasText = "cleanup" })
+                        .GetByRole(AriaRole.Link, new() { Name = "ready" })
+                )
+                .ToBeVisibleAsync();
+            JsonElement job = await cluster.JsonAsync("jobs", "chores");
+            Assert.Equal("""{"id":12345678901234567890}""", job.GetProperty("payload").GetRawText());
+            Assert.Equal("Sweep", job.GetProperty("type").GetString());
+        });
 
     [Fact]
     public async Task AWorkerIsListedWithItsJobs()
@@ -74,7 +88,8 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         await chromium.VisitAsync(cluster.Http(2), "workers", async page =>
         {
             ILocator worker = page.GetByRole(AriaRole.Rowgroup).Filter(new() { HasText = "host-8" });
-            await Expect(worker.GetByRole(AriaRole.Row).Filter(new() { HasText = "Waiting for a job" })).ToContainTextAsync("later");
+            await Expect(worker.GetByRole(AriaRole.Row).Filter(new() { HasText = "Waiting for a job" }))
+                .ToContainTextAsync("later");
             (await cluster.CommandAsync("enqueue", "sooner", "1", "--type", "Paint")).Ok();
             await cluster.PostAsync("v1/leases", """{"queues":["sooner"],"leaseMs":600000,"worker":"host-8"}""");
             await Expect(worker).ToContainTextAsync("1 job, waiting for more");
@@ -93,11 +108,14 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         using var http = new HttpClient();
         await Run.UntilAsync("the node has counted the job", async () =>
         {
-            JsonElement known = JsonDocument.Parse(await http.GetStringAsync(new Uri(cluster.Http(3), "v1/throughput"))).RootElement;
+            JsonElement known = JsonDocument
+                .Parse(await http.GetStringAsync(new Uri(cluster.Http(3), "v1/throughput")))
+                .RootElement;
             return known.GetProperty("enqueued").EnumerateArray().Any(count => count.GetInt32() > 0);
         });
         await chromium.VisitAsync(cluster.Http(3), "overview", page =>
-            Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs per second, last" })).ToBeVisibleAsync());
+            Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs per second, last" })).ToBeVisibleAsync()
+        );
     }
 
     [Theory]
@@ -122,7 +140,13 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
                 // With reduced motion, the new colors apply immediately.
                 await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
                 AxeResult result = await page.RunAxe();
-                Assert.True(result.Violations.Length == 0, string.Join('\n', result.Violations.Select(violation => $"{colours}: {violation.Help}: {violation.Nodes[0].Html}")));
+                Assert.True(
+                    result.Violations.Length == 0,
+                    string.Join(
+                        '\n',
+                        result.Violations.Select(violation => $"{colours}: {violation.Help}: {violation.Nodes[0].Html}")
+                    )
+                );
             }
 
             // Repeat the check, because elements that redraw on resize may lag behind.
@@ -130,7 +154,10 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             {
                 await page.SetViewportSizeAsync(1280, 800);
                 await page.SetViewportSizeAsync(390, 800);
-                Assert.True(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"), "The page is wider than a phone.");
+                Assert.True(
+                    await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"),
+                    "The page is wider than a phone."
+                );
             }
         });
     }

@@ -13,7 +13,8 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     [Fact]
     public async Task DeadJobsShowTheirErrorAndCanBeRetried()
     {
-        for (int job = 0; job < 3; job++) await CreateDeadJobAsync("CardDeclined: the bank said no");
+        for (int job = 0; job < 3; job++)
+            await CreateDeadJobAsync("CardDeclined: the bank said no");
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
             await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync();
@@ -38,7 +39,8 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     [Fact]
     public async Task DeadJobsWithTheSameReasonAreRetriedTogether()
     {
-        foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" }) await CreateDeadJobAsync(error, "cards");
+        foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" })
+            await CreateDeadJobAsync(error, "cards");
         await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=cards", async page =>
         {
             ILocator reason = page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "GatewayTimeout" });
@@ -76,7 +78,10 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             await Expect(save).ToHaveCountAsync(0);
             JsonElement job = await cluster.JsonAsync("job", id);
             Assert.Equal("ready", job.GetProperty("state").GetString());
-            Assert.Equal("""{"currency":"E U R","id":12345678901234567890,"amount":1.0}""", job.GetProperty("payload").GetRawText());
+            Assert.Equal(
+                """{"currency":"E U R","id":12345678901234567890,"amount":1.0}""",
+                job.GetProperty("payload").GetRawText()
+            );
         });
     }
 
@@ -85,7 +90,23 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     {
         await cluster.PostAsync("v1/queues/flaky/jobs", """{"jobs":[{"type":"Sync"},{"type":"Later","delayMs":600000}]}""");
         string token = (await LeaseAsync("flaky"))[0].GetProperty("lease").GetProperty("token").GetString()!;
-        await cluster.PostAsync("v1/leases/nack", JsonSerializer.Serialize(new { nacks = new[] { new { token, error = "ServerBusy", delayMs = 600_000 } } }));
+        await cluster.PostAsync(
+            "v1/leases/nack",
+            JsonSerializer.Serialize(
+                new
+                {
+                    nacks = new[]
+                    {
+                        new
+                        {
+                            token,
+                            error = "ServerBusy",
+                            delayMs = 600_000,
+                        },
+                    },
+                }
+            )
+        );
         await chromium.VisitAsync(cluster.Http(1), "queues/flaky", async page =>
         {
             await page.GetByRole(AriaRole.Link, new() { Name = "Retrying 1" }).ClickAsync();
@@ -96,14 +117,18 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             await Expect(dialog).ToContainTextAsync("Cancel 1 retrying job in flaky?");
             await dialog.GetByRole(AriaRole.Button, new() { Name = "Cancel jobs" }).ClickAsync();
             await Expect(page.GetByText("No retrying jobs in flaky.")).ToBeVisibleAsync();
-            Assert.Equal((1, 1), (await cluster.CountAsync("flaky", "cancelled"), await cluster.CountAsync("flaky", "scheduled")));
+            Assert.Equal(
+                (1, 1),
+                (await cluster.CountAsync("flaky", "cancelled"), await cluster.CountAsync("flaky", "scheduled"))
+            );
         });
     }
 
     [Fact]
     public async Task ASecondClickDoesNotRetryTheNextJob()
     {
-        for (int job = 0; job < 3; job++) await CreateDeadJobAsync("RefundRefused", "refunds");
+        for (int job = 0; job < 3; job++)
+            await CreateDeadJobAsync("RefundRefused", "refunds");
         await chromium.VisitAsync(cluster.Http(1), "jobs?state=dead&queue=refunds", async page =>
         {
             ILocator rows = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "RefundRefused" });
@@ -123,7 +148,9 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     {
         await cluster.PostAsync("v1/queues/letters/jobs", "{}");
         await cluster.PostAsync("v1/queues/letters/pause", "{}");
-        await chromium.VisitAsync(cluster.Http(3), "jobs?queue=letters", page => Expect(page.GetByRole(AriaRole.Table)).ToContainTextAsync("queue paused"));
+        await chromium.VisitAsync(cluster.Http(3), "jobs?queue=letters", page =>
+            Expect(page.GetByRole(AriaRole.Table)).ToContainTextAsync("queue paused")
+        );
     }
 
     [Fact]
@@ -131,7 +158,9 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     {
         (await cluster.CommandAsync("limits", "set", "bank", "--concurrency", "0")).Ok();
         string id = (await cluster.CommandAsync("enqueue", "transfers", "1", "--limit", "bank")).Ok();
-        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page => Expect(page.GetByText("Waiting for a permit from the limit bank.")).ToBeVisibleAsync());
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", page =>
+            Expect(page.GetByText("Waiting for a permit from the limit bank.")).ToBeVisibleAsync()
+        );
     }
 
     [Fact]
@@ -168,11 +197,16 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
     /// <summary>Creates a dead job by failing its only attempt.</summary>
     private async Task CreateDeadJobAsync(string error, string queue = "billing")
     {
-        await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"type":"ChargeCard","payload":{"customerId":17},"maxAttempts":1}""");
+        await cluster.PostAsync(
+            $"v1/queues/{queue}/jobs",
+            """{"type":"ChargeCard","payload":{"customerId":17},"maxAttempts":1}"""
+        );
         string token = (await LeaseAsync(queue))[0].GetProperty("lease").GetProperty("token").GetString()!;
         await cluster.PostAsync("v1/leases/nack", JsonSerializer.Serialize(new { nacks = new[] { new { token, error } } }));
     }
 
     private async Task<JsonElement> LeaseAsync(string queue) =>
-        (await cluster.PostAsync("v1/leases", JsonSerializer.Serialize(new { queues = new[] { queue }, worker = "host-7" }))).GetProperty("jobs");
+        (
+            await cluster.PostAsync("v1/leases", JsonSerializer.Serialize(new { queues = new[] { queue }, worker = "host-7" }))
+        ).GetProperty("jobs");
 }

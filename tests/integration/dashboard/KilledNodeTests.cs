@@ -73,7 +73,10 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await Expect(page.GetByText($"Node {leader} is not responding. View details")).ToBeVisibleAsync();
             Assert.EndsWith("/#/schedules", page.Url, StringComparison.Ordinal);
             Assert.DoesNotContain(addresses, address => address.Contains(Token, StringComparison.Ordinal));
-            Assert.Equal("", await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)"));
+            Assert.Equal(
+                "",
+                await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)")
+            );
         });
     }
 
@@ -82,6 +85,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
         ILocator dialog = page.GetByRole(AriaRole.Dialog);
         await dialog.GetByLabel("Token").FillAsync(token);
         await dialog.GetByRole(AriaRole.Button).ClickAsync();
-        if (token == Token) await Expect(dialog).ToHaveCountAsync(0);
+        if (token == Token)
+            await Expect(dialog).ToHaveCountAsync(0);
     }
 }

@@ -7,14 +7,19 @@ namespace RaftQueue.Dashboard.Tests;
 /// <summary>HTTP helpers for setting up test data.</summary>
 internal static class Requests
 {
-    public static Task<JsonElement> PostAsync(this LocalCluster cluster, string path, string json) => SendAsync(cluster, HttpMethod.Post, path, json);
+    public static Task<JsonElement> PostAsync(this LocalCluster cluster, string path, string json) =>
+        SendAsync(cluster, HttpMethod.Post, path, json);
 
-    public static Task<JsonElement> PutAsync(this LocalCluster cluster, string path, string json) => SendAsync(cluster, HttpMethod.Put, path, json);
+    public static Task<JsonElement> PutAsync(this LocalCluster cluster, string path, string json) =>
+        SendAsync(cluster, HttpMethod.Put, path, json);
 
     private static async Task<JsonElement> SendAsync(LocalCluster cluster, HttpMethod method, string path, string json)
     {
         using var http = new HttpClient { BaseAddress = cluster.Http(1) };
-        using var request = new HttpRequestMessage(method, path) { Content = new StringContent(json, new MediaTypeHeaderValue("application/json")) };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = new StringContent(json, new MediaTypeHeaderValue("application/json")),
+        };
         using HttpResponseMessage reply = await http.SendAsync(request);
         string body = await reply.Content.ReadAsStringAsync();
         Assert.True(reply.IsSuccessStatusCode, body);

@@ -19,9 +19,13 @@ internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
     {
         await MeasureAsync(rows / 20); // JIT warm-up
         (TimeSpan plain, TimeSpan relay) = await MeasureAsync(rows);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{rows} rows: the relay takes {relay.TotalSeconds:0.0} s, to delete and then enqueue them {plain.TotalSeconds:0.0} s; ratio {relay / plain:0.00}"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{rows} rows: the relay takes {relay.TotalSeconds:0.0} s, "
+                    + $"to delete and then enqueue them {plain.TotalSeconds:0.0} s; ratio {relay / plain:0.00}"
+            )
+        );
     }
 
     private async Task<(TimeSpan Plain, TimeSpan Relay)> MeasureAsync(int rows)
@@ -29,7 +33,8 @@ internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
         await FillAsync(rows);
         long start = Stopwatch.GetTimestamp();
         List<NewJob> jobs = await TakeAsync();
-        foreach (NewJob[] batch in jobs.Chunk(Step)) await client.EnqueueBatchAsync("plain", batch);
+        foreach (NewJob[] batch in jobs.Chunk(Step))
+            await client.EnqueueBatchAsync("plain", batch);
         TimeSpan plain = Stopwatch.GetElapsedTime(start);
 
         await FillAsync(rows);
@@ -46,7 +51,8 @@ internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
         {
             await using DbCommand command = connection.CreateCommand();
             command.Transaction = transaction;
-            command.CommandText = $"insert into raftqueue_outbox (queue, job) values {string.Join(',', some.Select(i => $$$"""('moved', '{"payload":{"number":{{{i}}}}}')"""))}";
+            command.CommandText =
+                $"insert into raftqueue_outbox (queue, job) values {string.Join(',', some.Select(i => $$$"""('moved', '{"payload":{"number":{{{i}}}}}')"""))}";
             await command.ExecuteNonQueryAsync();
         }
 
@@ -71,7 +77,8 @@ internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
                 }
             }
 
-            if (ids.Count == 0) return jobs;
+            if (ids.Count == 0)
+                return jobs;
             command.CommandText = $"delete from raftqueue_outbox where id in ({string.Join(',', ids)})";
             await command.ExecuteNonQueryAsync();
         }

@@ -12,20 +12,31 @@ internal sealed class OutboxChecker(DbDataSource database, RaftQueueClient clien
         bool isConsistent = orders.Count == 4;
         foreach (IGrouping<string, long> queue in orders)
         {
-            if (queue.Key == Writer.InvalidQueue) continue;
-            List<long> jobs = await client.ListJobsAsync(new JobFilter { Queue = queue.Key }).Select(job => client.ReadPayload<Order>(job).Number).ToListAsync();
+            if (queue.Key == Writer.InvalidQueue)
+                continue;
+            List<long> jobs = await client
+                .ListJobsAsync(new JobFilter { Queue = queue.Key })
+                .Select(job => client.ReadPayload<Order>(job).Number)
+                .ToListAsync();
             long[] missing = [.. queue.Except(jobs)];
             long[] extra = [.. jobs.Except(queue)];
             int duplicates = jobs.Count - jobs.Distinct().Count();
             bool isInOrder = queue.Key != Writer.SequentialQueue || jobs.SequenceEqual(jobs.Order());
-            Console.WriteLine($"{queue.Key}: {queue.Count()} orders, {jobs.Count} jobs; {missing.Length} missing, {extra.Length} without an order, {duplicates} duplicated{(isInOrder ? "" : ", not in order")}");
-            foreach (long number in missing.Concat(extra).Take(5)) Console.WriteLine($"  order {number}");
+            Console.WriteLine(
+                $"{queue.Key}: {queue.Count()} orders, {jobs.Count} jobs; {missing.Length} missing, "
+                    + $"{extra.Length} without an order, {duplicates} duplicated{(isInOrder ? "" : ", not in order")}"
+            );
+            foreach (long number in missing.Concat(extra).Take(5))
+                Console.WriteLine($"  order {number}");
             isConsistent &= missing.Length + extra.Length + duplicates == 0 && isInOrder;
         }
 
         long setAside = await CountAsync("select count(*) from raftqueue_outbox_failed where reason like 'priority: %'");
         long left = await CountAsync("select count(*) from raftqueue_outbox");
-        Console.WriteLine($"{Writer.InvalidQueue}: {orders[Writer.InvalidQueue].Count()} orders, {setAside} jobs set aside; {left} left in the outbox");
+        Console.WriteLine(
+            $"{Writer.InvalidQueue}: {orders[Writer.InvalidQueue].Count()} orders, {setAside} jobs set aside; "
+                + $"{left} left in the outbox"
+        );
         return isConsistent && setAside == orders[Writer.InvalidQueue].Count() && left == 0;
     }
 
@@ -34,7 +45,8 @@ internal sealed class OutboxChecker(DbDataSource database, RaftQueueClient clien
         await using DbCommand command = database.CreateCommand("select number, queue from orders");
         await using DbDataReader reader = await command.ExecuteReaderAsync();
         var orders = new List<(long Number, string Queue)>();
-        while (await reader.ReadAsync()) orders.Add((reader.GetInt64(0), reader.GetString(1)));
+        while (await reader.ReadAsync())
+            orders.Add((reader.GetInt64(0), reader.GetString(1)));
         return orders.ToLookup(order => order.Queue, order => order.Number, StringComparer.Ordinal);
     }
 

@@ -26,7 +26,12 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
 
     public async Task RunAsync(TimeSpan time)
     {
-        await using (DbCommand create = database.CreateCommand("create table orders (number bigint primary key, queue varchar(100) not null)")) await create.ExecuteNonQueryAsync();
+        await using (
+            DbCommand create = database.CreateCommand(
+                "create table orders (number bigint primary key, queue varchar(100) not null)"
+            )
+        )
+            await create.ExecuteNonQueryAsync();
         long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
         string[] queues = [SequentialQueue, "orders", "orders", "gifts", InvalidQueue];
         await Task.WhenAll(queues.Select((queue, writer) => Task.Run(() => WriteAsync(queue, writer * 1_000_000_000L, end))));
@@ -41,12 +46,17 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
             try
             {
                 bool commits = Random.Shared.Next(5) > 0;
-                if (entityFramework is not null && number % 3 == 0) await SaveAsync(number, queue, commits);
-                else await WriteAsync(number, queue, commits);
+                if (entityFramework is not null && number % 3 == 0)
+                    await SaveAsync(number, queue, commits);
+                else
+                    await WriteAsync(number, queue, commits);
                 Interlocked.Increment(ref commits ? ref _committed : ref _rolledBack);
-                if (queue == InvalidQueue) await Task.Delay(100);
+                if (queue == InvalidQueue)
+                    await Task.Delay(100);
             }
-            catch (Exception exception) when (exception is DbException or DbUpdateException or InvalidOperationException or IOException or SocketException)
+            catch (Exception exception)
+                when (exception is DbException or DbUpdateException or InvalidOperationException or IOException or SocketException
+                )
             {
                 // The database is down. The order and its job were either both committed or both lost.
                 Interlocked.Increment(ref _interrupted);
@@ -74,8 +84,10 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
             await _outbox.EnqueueAsync(connection, transaction, queue, new Order(number));
         }
 
-        if (commits) await transaction.CommitAsync();
-        else await transaction.RollbackAsync();
+        if (commits)
+            await transaction.CommitAsync();
+        else
+            await transaction.RollbackAsync();
     }
 
     private async Task SaveAsync(long number, string queue, bool commits)
@@ -85,6 +97,7 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
         db.Add(new StoredOrder { Number = number, Queue = queue });
         await _outbox.EnqueueAsync(db, queue, new Order(number), new NewJob { Priority = queue == InvalidQueue ? 99 : null });
         await db.SaveChangesAsync();
-        if (transaction is not null) await transaction.RollbackAsync();
+        if (transaction is not null)
+            await transaction.RollbackAsync();
     }
 }

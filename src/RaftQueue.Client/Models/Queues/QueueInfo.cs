@@ -10,7 +10,11 @@ public sealed record QueueInfo
     public bool Paused { get; init; }
 
     // Source-generated deserialization sets omitted properties to null, overriding their initializers.
-    public QueueSettings Settings { get; init => field = value ?? new(); } = new();
+    public QueueSettings Settings
+    {
+        get;
+        init => field = value ?? new();
+    } = new();
 
     public JobCounts Counts { get; init; } = new();
 
@@ -26,7 +30,11 @@ public sealed record QueueInfo
     /// <summary>
     /// Up to ten named limits that hold ready jobs back: those of the queue first, then those with the most jobs.
     /// </summary>
-    public IReadOnlyList<HoldingLimit> HeldBy { get; init => field = value ?? []; } = [];
+    public IReadOnlyList<HoldingLimit> HeldBy
+    {
+        get;
+        init => field = value ?? [];
+    } = [];
 
     public long EnqueuedTotal { get; init; }
 

@@ -25,21 +25,26 @@ public ref struct AwaitCommand
     {
         writer.WriteArrayHeader(dependencies.Length + 1);
         writer.WriteInt64(shard.Value);
-        foreach (Dependency dependency in dependencies) dependency.Write(writer);
+        foreach (Dependency dependency in dependencies)
+            dependency.Write(writer);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out AwaitCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)) return false;
-        if (!reader.TryReadArrayHeader(out int count) || count is < 2 or > JobLimits.MaxDependencies + 1) return false;
-        if (!reader.TryReadInt32(out int shard) || shard is < 0 or > ushort.MaxValue) return false;
+        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+            return false;
+        if (!reader.TryReadArrayHeader(out int count) || count is < 2 or > JobLimits.MaxDependencies + 1)
+            return false;
+        if (!reader.TryReadInt32(out int shard) || shard is < 0 or > ushort.MaxValue)
+            return false;
         command.Shard = new ShardId((ushort)shard);
         command._rest = reader;
         command._remaining = count - 1;
         for (int i = 1; i < count; i++)
         {
-            if (!DependencyList.TryReadOne(ref reader, out Dependency dependency) || dependency.Number is 0 or > MaxNumber) return false;
+            if (!DependencyList.TryReadOne(ref reader, out Dependency dependency) || dependency.Number is 0 or > MaxNumber)
+                return false;
         }
 
         return true;
@@ -48,7 +53,8 @@ public ref struct AwaitCommand
     public bool TryNext(out Dependency dependency)
     {
         dependency = default;
-        if (_remaining-- <= 0) return false;
+        if (_remaining-- <= 0)
+            return false;
         Invariant.That(DependencyList.TryReadOne(ref _rest, out dependency), "the command was already validated");
         return true;
     }

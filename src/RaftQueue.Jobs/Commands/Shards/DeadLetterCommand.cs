@@ -20,7 +20,9 @@ public ref struct DeadLetterCommand
     /// <summary>The reason why the job died.</summary>
     public JobReason Reason;
 
-    /// <summary>An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>.</summary>
+    /// <summary>
+    /// An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>.
+    /// </summary>
     public ReadOnlySpan<byte> DiedIn;
     public int AttemptCount;
 
@@ -36,7 +38,8 @@ public ref struct DeadLetterCommand
         ReadOnlySpan<byte> queue,
         scoped in JobReference origin,
         JobReason reason,
-        scoped ReadOnlySpan<byte> diedIn)
+        scoped ReadOnlySpan<byte> diedIn
+    )
     {
         envelope.WriteStart(writer, FieldCount);
         WriteContentStart(writer, queue, origin, reason, diedIn);
@@ -48,7 +51,8 @@ public ref struct DeadLetterCommand
         ReadOnlySpan<byte> queue,
         scoped in JobReference origin,
         JobReason reason,
-        scoped ReadOnlySpan<byte> diedIn)
+        scoped ReadOnlySpan<byte> diedIn
+    )
     {
         writer.WriteString(queue);
         origin.Write(writer);
@@ -68,7 +72,8 @@ public ref struct DeadLetterCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out DeadLetterCommand command)
     {
         DeadLetterCommand read = default;
-        bool isValid = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
+        bool isValid =
+            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
             && reader.TryReadQueueName(out read.Queue)
             && JobReference.TryRead(ref reader, out read.Origin)
             && QueueName.IsValid(read.Origin.Queue)
@@ -85,15 +90,22 @@ public ref struct DeadLetterCommand
 
     private bool TryReadAttempts(scoped ref MessagePackReader reader)
     {
-        if (!reader.TryReadArrayHeader(out AttemptCount) || AttemptCount > JobLimits.RetainedAttempts) return false;
+        if (!reader.TryReadArrayHeader(out AttemptCount) || AttemptCount > JobLimits.RetainedAttempts)
+            return false;
         Attempts = reader;
         long before = 0;
         for (int i = 0; i < AttemptCount; i++)
         {
-            if (!AttemptView.TryRead(ref reader, out AttemptView attempt)) return false;
-            bool isFinished = attempt.Outcome != AttemptOutcome.Running && attempt.StartedAtMs >= before && attempt.EndedAtMs >= attempt.StartedAtMs;
-            if (!isFinished || attempt.Attempt is < 0 or > uint.MaxValue) return false;
-            if (attempt.Worker.Length > JobLimits.MaxWorkerBytes || attempt.Error.Length > JobLimits.MaxErrorBytes) return false;
+            if (!AttemptView.TryRead(ref reader, out AttemptView attempt))
+                return false;
+            bool isFinished =
+                attempt.Outcome != AttemptOutcome.Running
+                && attempt.StartedAtMs >= before
+                && attempt.EndedAtMs >= attempt.StartedAtMs;
+            if (!isFinished || attempt.Attempt is < 0 or > uint.MaxValue)
+                return false;
+            if (attempt.Worker.Length > JobLimits.MaxWorkerBytes || attempt.Error.Length > JobLimits.MaxErrorBytes)
+                return false;
             before = attempt.StartedAtMs;
         }
 

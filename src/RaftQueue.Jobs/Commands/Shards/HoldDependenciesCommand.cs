@@ -20,7 +20,13 @@ public ref struct HoldDependenciesCommand
         ArgumentNullException.ThrowIfNull(jobs);
         default(CommandEnvelope).WriteStart(writer, FieldCount);
         DependencyList.WriteStart(writer, jobs.Count, runsAfterFailure: false);
-        foreach (JobId job in jobs) new Dependency { Sequence = job.Sequence, Slot = job.Slot, Shard = -1 }.Write(writer);
+        foreach (JobId job in jobs)
+            new Dependency
+            {
+                Sequence = job.Sequence,
+                Slot = job.Slot,
+                Shard = -1,
+            }.Write(writer);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out HoldDependenciesCommand command)

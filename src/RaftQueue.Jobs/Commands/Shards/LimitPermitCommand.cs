@@ -53,7 +53,8 @@ public ref struct LimitPermitCommand
     {
         command = default;
         int from = 0;
-        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+        bool isRead =
+            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
             && reader.TryReadArray(ContentFieldCount)
             && reader.TryReadQueueName(out command.Name)
             && reader.TryReadInt32(out from)

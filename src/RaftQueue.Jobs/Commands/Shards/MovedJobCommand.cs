@@ -34,10 +34,13 @@ public ref struct MovedJobCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out MovedJobCommand command)
     {
         MovedJobCommand read = default;
-        bool isRead = CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
+        bool isRead =
+            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
             && TryReadContent(ref reader, ref read)
-            && (reader.TryReadNil() || (reader.TryReadBinary(out read.PredecessorKey)
-                && read.PredecessorKey.Length == CommandEnvelope.HashBytes));
+            && (
+                reader.TryReadNil()
+                || (reader.TryReadBinary(out read.PredecessorKey) && read.PredecessorKey.Length == CommandEnvelope.HashBytes)
+            );
         command = read;
         return isRead;
     }

@@ -23,8 +23,10 @@ public readonly record struct PauseDeliveryCommand(ulong Holder, long DurationMs
     public static bool TryRead(ReadOnlySpan<byte> body, out PauseDeliveryCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out _)) return false;
-        if (!reader.TryReadUInt64(out ulong holder) || !reader.TryReadInt64(out long durationMs)) return false;
+        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out _))
+            return false;
+        if (!reader.TryReadUInt64(out ulong holder) || !reader.TryReadInt64(out long durationMs))
+            return false;
         command = new PauseDeliveryCommand(holder, durationMs);
         return durationMs is >= 0 and <= MaxDurationMs;
     }

@@ -22,8 +22,10 @@ public readonly record struct LeaseReference(long Slot, ulong Sequence, ulong Fe
     internal static bool TryRead(scoped ref MessagePackReader reader, out LeaseReference reference)
     {
         reference = default;
-        if (!reader.TryReadInt64(out long slot) || !reader.TryReadUInt64(out ulong sequence)) return false;
-        if (!reader.TryReadUInt64(out ulong fence)) return false;
+        if (!reader.TryReadInt64(out long slot) || !reader.TryReadUInt64(out ulong sequence))
+            return false;
+        if (!reader.TryReadUInt64(out ulong fence))
+            return false;
         reference = new LeaseReference(slot, sequence, fence);
         return true;
     }

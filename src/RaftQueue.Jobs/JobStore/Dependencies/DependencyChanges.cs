@@ -8,13 +8,19 @@ namespace RaftQueue.Jobs;
 /// A dependent that ends or is retried notifies its own dependents in turn, which makes both transitive.
 /// </summary>
 internal sealed class DependencyChanges(
-    ShardState state, StateChanges states, JobLifecycle lifecycle, CurrentJobs current, Dependents dependents, JobCommands commands)
-    : JobStorePart(state)
+    ShardState state,
+    StateChanges states,
+    JobLifecycle lifecycle,
+    CurrentJobs current,
+    Dependents dependents,
+    JobCommands commands
+) : JobStorePart(state)
 {
     /// <summary>Notifies one dependent. The timer stays until all have been notified.</summary>
     public void NotifyNext(in TreeEntry timer)
     {
-        if (!_state.Dependencies.TryTakeNext(timer, out long recordSlot, out DependencyLink link)) return;
+        if (!_state.Dependencies.TryTakeNext(timer, out long recordSlot, out DependencyLink link))
+            return;
         DependencyRecord record = _state.Dependencies[recordSlot];
         if (link.IsRemote)
         {
@@ -26,17 +32,22 @@ internal sealed class DependencyChanges(
         long slot = link.DependentSlot;
         JobRecord job = _jobs.Load(slot);
         QueueState queue = _queues.At(job.Queue);
-        if (!current.TrySettleClaims(queue, slot, ref job)) return;
+        if (!current.TrySettleClaims(queue, slot, ref job))
+            return;
         if (job.AwaitsDependencies)
         {
-            if (end is { } state) lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
-            else if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None) states.Unblock(queue, slot, ref job);
+            if (end is { } state)
+                lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
+            else if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None)
+                states.Unblock(queue, slot, ref job);
             return;
         }
 
         // The status may have advanced to Succeeded before the dependent saw Pending. A retry that is refused, because the unique
         // key is taken or another dependency is lost, leaves the job as it is.
-        bool wasRetried = previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
-        if (wasRetried && job.EndedByDependency) commands.TryRetry(queue, slot, job.Sequence);
+        bool wasRetried =
+            previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
+        if (wasRetried && job.EndedByDependency)
+            commands.TryRetry(queue, slot, job.Sequence);
     }
 }

@@ -22,12 +22,15 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
             DependencyRecord record = _dependencies[stored[i]];
             int length = _dependencies.ResultLength(record);
             bool isOmitted = length > bytesLeft;
-            if (!isOmitted) bytesLeft -= length;
+            if (!isOmitted)
+                bytesLeft -= length;
             WriteRow(writer, job, stored.RunsAfterFailure, record, isOmitted);
         }
     }
 
-    /// <summary>Writes <c>[ total, [ row, … ] ]</c>. A page ends early instead of omitting a result, and has at least one row.</summary>
+    /// <summary>
+    /// Writes <c>[ total, [ row, … ] ]</c>. A page ends early instead of omitting a result, and has at least one row.
+    /// </summary>
     public void WritePage(in MessagePackWriter writer, in JobRecord job, int first, int maxRows)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
@@ -35,13 +38,15 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         for (long bytes = 0; count < maxRows && first + count < stored.Count; count++)
         {
             bytes += _dependencies.ResultLength(_dependencies[stored[first + count]]);
-            if (count > 0 && bytes > JobLimits.MaxDependencyResultBytes) break;
+            if (count > 0 && bytes > JobLimits.MaxDependencyResultBytes)
+                break;
         }
 
         writer.WriteArrayHeader(2);
         writer.WriteInt64(stored.Count);
         writer.WriteArrayHeader(count);
-        for (int i = 0; i < count; i++) WriteRow(writer, job, stored.RunsAfterFailure, _dependencies[stored[first + i]], isOmitted: false);
+        for (int i = 0; i < count; i++)
+            WriteRow(writer, job, stored.RunsAfterFailure, _dependencies[stored[first + i]], isOmitted: false);
     }
 
     /// <summary>Writes the first jobs of this shard that still follow this job, each as <c>[ sequence, slot ]</c>.</summary>
@@ -51,7 +56,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         if (_dependencies.TryFindCurrent(job.Sequence, out long slot))
         {
             DependencyLink link = default;
-            while (links.Count < MaxShownDependents && _dependencies.TryNextLink(slot, ref link) && !link.IsRemote) links.Add(link);
+            while (links.Count < MaxShownDependents && _dependencies.TryNextLink(slot, ref link) && !link.IsRemote)
+                links.Add(link);
         }
 
         writer.WriteArrayHeader(links.Count);
@@ -66,10 +72,12 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     /// <summary>Returns an upper bound for the bytes of results that a lease of this job carries.</summary>
     public long ResultBytes(in JobRecord job)
     {
-        if (_dependencies.IsEmpty) return 0;
+        if (_dependencies.IsEmpty)
+            return 0;
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
         long bytes = 0;
-        for (int i = 0; i < stored.Count; i++) bytes += _dependencies.ResultLength(_dependencies[stored[i]]);
+        for (int i = 0; i < stored.Count; i++)
+            bytes += _dependencies.ResultLength(_dependencies[stored[i]]);
         return Math.Min(bytes, JobLimits.MaxDependencyResultBytes);
     }
 
@@ -77,13 +85,23 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     public byte[] ErrorOf(in JobRecord job)
     {
         UnmetDependency unmet = _dependencies.Unmet.Worst(job.Sequence, out long slot);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending) return "a dependency had failed"u8.ToArray();
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+            return "a dependency had failed"u8.ToArray();
         DependencyRecord record = _dependencies[slot];
-        string what = unmet == UnmetDependency.Lost ? "no longer exists" : record.WasCancelled ? "was cancelled" : "died";
+        string what =
+            unmet == UnmetDependency.Lost ? "no longer exists"
+            : record.WasCancelled ? "was cancelled"
+            : "died";
         return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
     }
 
-    private void WriteRow(in MessagePackWriter writer, in JobRecord job, bool runsAfterFailure, in DependencyRecord record, bool isOmitted)
+    private void WriteRow(
+        in MessagePackWriter writer,
+        in JobRecord job,
+        bool runsAfterFailure,
+        in DependencyRecord record,
+        bool isOmitted
+    )
     {
         bool isMet = record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
         writer.WriteArrayHeader(DependencyRow.FieldCount);
@@ -98,11 +116,13 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
 
     private JobState? StateOf(in DependencyRecord record, in JobRecord dependent)
     {
-        if (record.HasSucceeded) return JobState.Succeeded;
+        if (record.HasSucceeded)
+            return JobState.Succeeded;
 
         // A dependent that is neither blocked nor finished runs after failures, and shows the failure that released it.
         bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
-        if (record.Status != DependencyStatus.Pending || isReleased) return record.WasCancelled ? JobState.Cancelled : JobState.Dead;
+        if (record.Status != DependencyStatus.Pending || isReleased)
+            return record.WasCancelled ? JobState.Cancelled : JobState.Dead;
         return _state.TryFind(record.Job, out JobRecord job) ? job.State : null;
     }
 }

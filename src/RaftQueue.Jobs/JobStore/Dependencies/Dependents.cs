@@ -20,23 +20,27 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     public bool IsAnyMissing(ReadOnlySpan<byte> dependsOn, int earlierJobs, out Dependency missing)
     {
         missing = default;
-        for (var each = new DependencyList(dependsOn); each.MoveNext();)
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
         {
             missing = each.Current;
-            bool isMissing = missing.Slot == 0
-                ? missing.EarlierJob >= earlierJobs
-                : IdOf(missing).Shard == _state.Shard && !current.TryTouch(missing.Slot, missing.Sequence, out _, out _);
-            if (isMissing) return true;
+            bool isMissing =
+                missing.Slot == 0
+                    ? missing.EarlierJob >= earlierJobs
+                    : IdOf(missing).Shard == _state.Shard && !current.TryTouch(missing.Slot, missing.Sequence, out _, out _);
+            if (isMissing)
+                return true;
         }
 
         return false;
     }
 
-    /// <summary>Returns the ids in a <see cref="DependencyList"/>, given the jobs that its command has created or found so far.</summary>
+    /// <summary>
+    /// Returns the ids in a <see cref="DependencyList"/>, given the jobs that its command has created or found so far.
+    /// </summary>
     public List<JobId> Resolve(ReadOnlySpan<byte> dependsOn, List<JobId> earlier)
     {
         var ids = new List<JobId>();
-        for (var each = new DependencyList(dependsOn); each.MoveNext();)
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
             ids.Add(each.Current.Slot == 0 ? earlier[each.Current.EarlierJob] : IdOf(each.Current));
         return ids;
     }
@@ -48,13 +52,17 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     public bool CanAdd(in JobRecord job, List<JobId> ids, bool runsAfterFailure)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
-        if (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure) return false;
+        if (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure)
+            return false;
         var known = new HashSet<JobId>();
-        for (int i = 0; i < stored.Count; i++) known.Add(_dependencies[stored[i]].Job);
+        for (int i = 0; i < stored.Count; i++)
+            known.Add(_dependencies[stored[i]].Job);
         ids.RemoveAll(known.Contains);
-        if (ids.Count == 0) return true;
+        if (ids.Count == 0)
+            return true;
         ulong sequence = job.Sequence;
-        bool mayFormCycle = _dependencies.HasDependents(sequence) || ids.Exists(id => id.Shard == _state.Shard && id.Sequence == sequence);
+        bool mayFormCycle =
+            _dependencies.HasDependents(sequence) || ids.Exists(id => id.Shard == _state.Shard && id.Sequence == sequence);
         return job.Attempt == 0 && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
     }
 
@@ -74,7 +82,16 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             bool isLocal = id.Shard == _state.Shard;
             long slot = isLocal ? FindOrAdd(id) : Add(id, DependencyIndexing.ByNumber, DependencyStatus.Pending);
             DependencyRecord record = _dependencies[slot];
-            if (!isLocal) remote.Add(new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value, Number = record.Number });
+            if (!isLocal)
+                remote.Add(
+                    new Dependency
+                    {
+                        Sequence = id.Sequence,
+                        Slot = id.Slot,
+                        Shard = id.Shard.Value,
+                        Number = record.Number,
+                    }
+                );
             var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
             _dependencies.AddDependent(slot, link);
             JobState? failure = Track(link, slot, out _);
@@ -93,12 +110,14 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     public JobState? Track(in DependencyLink link, long slot, out UnmetDependency previous)
     {
         DependencyRecord record = _dependencies[slot];
-        UnmetDependency unmet = record.Status == DependencyStatus.Pending ? UnmetDependency.Pending
+        UnmetDependency unmet =
+            record.Status == DependencyStatus.Pending ? UnmetDependency.Pending
             : record.HasSucceeded || link.RunsAfterFailure ? UnmetDependency.None
             : record.Status == DependencyStatus.Failed ? UnmetDependency.Failed
             : UnmetDependency.Lost;
         previous = _dependencies.Unmet.Set(link.Dependent, slot, record.Number, unmet);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending) return null;
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+            return null;
 
         // A job that was retried after the cancellation dies when the cancelled dependency is gone. If the dependency is gone
         // before the job has seen the cancellation, the job is cancelled as it would have been with a longer retention.
@@ -111,27 +130,35 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 
     public ResultCode ApplyHold(ReadOnlySpan<byte> body)
     {
-        if (!HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command)) return ResultCode.InvalidCommand;
+        if (!HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command))
+            return ResultCode.InvalidCommand;
         var missing = new List<int>();
         var each = new DependencyList(command.Jobs);
         for (int i = 0; each.MoveNext(); i++)
         {
             JobId id = IdOf(each.Current) with { Shard = _state.Shard };
-            if (current.TryTouch(id.Slot, id.Sequence, out _, out _)) Hold(id, JobLimits.DependencyHoldMs);
-            else missing.Add(i);
+            if (current.TryTouch(id.Slot, id.Sequence, out _, out _))
+                Hold(id, JobLimits.DependencyHoldMs);
+            else
+                missing.Add(i);
         }
 
-        if (!_entry.NeedsResult) return ResultCode.Ok;
+        if (!_entry.NeedsResult)
+            return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteArrayHeader(missing.Count);
-        foreach (int position in missing) writer.WriteInt64(position);
+        foreach (int position in missing)
+            writer.WriteInt64(position);
         return ResultCode.Ok;
     }
 
-    /// <summary>Another shard subscribes to jobs of this one. A job whose outcome is no longer known is reported as lost.</summary>
+    /// <summary>
+    /// Another shard subscribes to jobs of this one. A job whose outcome is no longer known is reported as lost.
+    /// </summary>
     public ResultCode ApplyAwait(ReadOnlySpan<byte> body)
     {
-        if (!AwaitCommand.TryRead(body, out AwaitCommand command)) return ResultCode.InvalidCommand;
+        if (!AwaitCommand.TryRead(body, out AwaitCommand command))
+            return ResultCode.InvalidCommand;
         while (command.TryNext(out Dependency one))
         {
             var id = new JobId(one.Sequence, _state.Shard, one.Slot);
@@ -139,9 +166,12 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             long slot = FindOrAdd(id);
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
-            if (record.IsFinal) _dependencies.Hold(slot, _entry.Now); // frees the record afterwards if it is new
-            else _dependencies.AddShard(slot, link);
-            if (record.Status != DependencyStatus.Pending) Report(link, record);
+            if (record.IsFinal)
+                _dependencies.Hold(slot, _entry.Now); // frees the record afterwards if it is new
+            else
+                _dependencies.AddShard(slot, link);
+            if (record.Status != DependencyStatus.Pending)
+                Report(link, record);
         }
 
         return ResultCode.Ok;
@@ -149,7 +179,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 
     public ResultCode ApplyChanged(ReadOnlySpan<byte> body)
     {
-        if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed)) return ResultCode.InvalidCommand;
+        if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed))
+            return ResultCode.InvalidCommand;
         _dependencies.Report(changed.Number, changed.Version, changed.Status, changed.WasCancelled, changed.Result, _entry.Now);
         return ResultCode.Ok;
     }
@@ -169,7 +200,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         _state.Send(link.Shard, CommandType.DependencyChanged, body.WrittenSpan);
     }
 
-    private JobId IdOf(in Dependency one) => new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
+    private JobId IdOf(in Dependency one) =>
+        new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
 
     /// <summary>
     /// Returns the slot of the record for a job of this shard, creating the record if necessary. The id need not refer to an
@@ -177,9 +209,12 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     /// </summary>
     private long FindOrAdd(in JobId id)
     {
-        if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id) return slot;
-        if (!_state.TryFind(id, out JobRecord job)) return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);
-        DependencyStatus status = !job.State.IsFinished() ? DependencyStatus.Pending
+        if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id)
+            return slot;
+        if (!_state.TryFind(id, out JobRecord job))
+            return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);
+        DependencyStatus status =
+            !job.State.IsFinished() ? DependencyStatus.Pending
             : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
             : job.State == JobState.Cancelled && !_jobs.Rare(job).MovedTo.IsNone ? DependencyStatus.Lost
             : DependencyStatus.Failed;
@@ -187,10 +222,26 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         return Add(id, DependencyIndexing.Current, status, job.State == JobState.Cancelled, _jobs.Run.Result);
     }
 
-    private long Add(in JobId id, DependencyIndexing indexing, DependencyStatus status, bool wasCancelled = false, ReadOnlySpan<byte> result = default)
+    private long Add(
+        in JobId id,
+        DependencyIndexing indexing,
+        DependencyStatus status,
+        bool wasCancelled = false,
+        ReadOnlySpan<byte> result = default
+    )
     {
         ulong number = ++_state.Root.LastSequence;
-        return _dependencies.Add(new DependencyRecord { Number = number, Job = id, Indexing = indexing, Status = status, WasCancelled = wasCancelled }, result);
+        return _dependencies.Add(
+            new DependencyRecord
+            {
+                Number = number,
+                Job = id,
+                Indexing = indexing,
+                Status = status,
+                WasCancelled = wasCancelled,
+            },
+            result
+        );
     }
 
     /// <summary>Sends one message to each shard that has any of these dependencies.</summary>

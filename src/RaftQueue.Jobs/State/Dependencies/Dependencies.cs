@@ -16,8 +16,12 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
 
     private readonly OrderedTree _index = new(pages, PageNumber.Root, header); // (sequence or number, indexing, slot)
     private readonly OrderedTree _links = new(pages, PageNumber.Root, header + OrderedTree.HeaderSize);
-    private readonly RecordSlab _records =
-        new(pages, PageNumber.Root, header + (3 * OrderedTree.HeaderSize), Marshal.SizeOf<DependencyRecord>());
+    private readonly RecordSlab _records = new(
+        pages,
+        PageNumber.Root,
+        header + (3 * OrderedTree.HeaderSize),
+        Marshal.SizeOf<DependencyRecord>()
+    );
 
     public UnmetDependencies Unmet { get; } = new(new OrderedTree(pages, PageNumber.Root, header + (2 * OrderedTree.HeaderSize)));
 
@@ -39,7 +43,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     public long Add(DependencyRecord record, ReadOnlySpan<byte> result)
     {
         long slot = _records.Allocate();
-        if (!result.IsEmpty) record.Result = blobs.Write(result);
+        if (!result.IsEmpty)
+            record.Result = blobs.Write(result);
         _records.Write(slot, record);
         _index.Insert(IndexEntry(slot, record));
         return slot;
@@ -48,8 +53,10 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// <summary>Records that a job of this shard has succeeded, died or been cancelled.</summary>
     public void JobFinished(ulong sequence, JobState state, ReadOnlySpan<byte> result, long now)
     {
-        if (!TryFindCurrent(sequence, out long slot)) return;
-        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed
+        if (!TryFindCurrent(sequence, out long slot))
+            return;
+        DependencyStatus status =
+            state != JobState.Succeeded ? DependencyStatus.Failed
             : this[slot].Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
             : DependencyStatus.Succeeded;
         Change(slot, status, state == JobState.Cancelled, result, now);
@@ -58,7 +65,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// <summary>Records that a finished job of this shard has been retried.</summary>
     public void JobRetried(ulong sequence, long now)
     {
-        if (!TryFindCurrent(sequence, out long slot)) return;
+        if (!TryFindCurrent(sequence, out long slot))
+            return;
         DependencyRecord record = this[slot];
         if (!record.HasSucceeded)
         {
@@ -75,16 +83,26 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// <summary>Records that a job of this shard can never run again.</summary>
     public void JobLost(ulong sequence, long now)
     {
-        if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { IsFinal: false } record) return;
+        if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { IsFinal: false } record)
+            return;
         Change(slot, DependencyStatus.Lost, record is { Status: DependencyStatus.Failed, WasCancelled: true }, default, now);
     }
 
     /// <summary>Applies a report of another shard, unless its record is gone or has a newer one.</summary>
-    public void Report(ulong number, ulong version, DependencyStatus status, bool wasCancelled, ReadOnlySpan<byte> result, long now)
+    public void Report(
+        ulong number,
+        ulong version,
+        DependencyStatus status,
+        bool wasCancelled,
+        ReadOnlySpan<byte> result,
+        long now
+    )
     {
-        if (!TryFind(number, DependencyIndexing.ByNumber, out long slot)) return;
+        if (!TryFind(number, DependencyIndexing.ByNumber, out long slot))
+            return;
         DependencyRecord record = this[slot];
-        if (record.IsFinal || version <= record.Version) return;
+        if (record.IsFinal || version <= record.Version)
+            return;
         record.Version = version;
         _records.Write(slot, record);
         Change(slot, status, wasCancelled, result, now);
@@ -94,7 +112,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     public void AddDependent(long slot, in DependencyLink link)
     {
         Retain(slot);
-        if (!this[slot].IsFinal) _links.Insert(link.Entry);
+        if (!this[slot].IsFinal)
+            _links.Insert(link.Entry);
     }
 
     public void RemoveDependent(long slot, in DependencyLink link)
@@ -107,31 +126,39 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// <summary>Subscribes another shard until the status, which is not final yet, becomes final.</summary>
     public void AddShard(long slot, in DependencyLink link)
     {
-        if (_links.Insert(link.Entry)) Retain(slot);
+        if (_links.Insert(link.Entry))
+            Retain(slot);
     }
 
     /// <summary>Keeps the record until a time, for a dependent that has yet to subscribe.</summary>
     public void Hold(long slot, long untilMs)
     {
         DependencyRecord record = this[slot];
-        if (record.HeldUntil >= untilMs) return;
-        if (record.HeldUntil == 0) record.References++;
-        else timers.Remove(TimerKind.Dependents, record.HeldUntil, record.Number, slot | HoldBit);
+        if (record.HeldUntil >= untilMs)
+            return;
+        if (record.HeldUntil == 0)
+            record.References++;
+        else
+            timers.Remove(TimerKind.Dependents, record.HeldUntil, record.Number, slot | HoldBit);
         record.HeldUntil = untilMs;
         timers.Insert(TimerKind.Dependents, untilMs, record.Number, slot | HoldBit);
         _records.Write(slot, record);
     }
 
-    /// <summary>Extends all holds, including those that are overdue, until <paramref name="untilMs"/>. Reads every timer.</summary>
+    /// <summary>
+    /// Extends all holds, including those that are overdue, until <paramref name="untilMs"/>. Reads every timer.
+    /// </summary>
     public void RenewHolds(long untilMs)
     {
         var held = new List<long>();
         for (TreeEntry timer = default; !IsEmpty && timers.TryNext(timer, out TreeEntry next); timer = next)
         {
-            if (Timers.KindOf(next) == TimerKind.Dependents && (next.Value & HoldBit) != 0) held.Add(next.Value & ~HoldBit);
+            if (Timers.KindOf(next) == TimerKind.Dependents && (next.Value & HoldBit) != 0)
+                held.Add(next.Value & ~HoldBit);
         }
 
-        foreach (long slot in held) Hold(slot, untilMs);
+        foreach (long slot in held)
+            Hold(slot, untilMs);
     }
 
     /// <summary>Fires a timer. Returns the next link to notify, or false if the timer is done and has been removed.</summary>
@@ -144,13 +171,16 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         {
             record.LastNotified = link.Entry;
             // the timer still holds its own reference
-            if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote) record.References--;
+            if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote)
+                record.References--;
             _records.Write(slot, record);
             return true;
         }
 
-        if (slot == timer.Value) record.IsNotifying = false;
-        else record.HeldUntil = 0L;
+        if (slot == timer.Value)
+            record.IsNotifying = false;
+        else
+            record.HeldUntil = 0L;
         _records.Write(slot, record);
         timers.Remove(timer);
         Release(slot);
@@ -171,7 +201,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     public byte[] ReadResult(in DependencyRecord record)
     {
         byte[] result = new byte[ResultLength(record)];
-        if (result.Length > 0) blobs.Read(record.Result, result);
+        if (result.Length > 0)
+            blobs.Read(record.Result, result);
         return result;
     }
 
@@ -180,7 +211,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         DependencyRecord record = this[slot];
         record.Status = status;
         record.WasCancelled = wasCancelled;
-        if (record.HasSucceeded && !result.IsEmpty) record.Result = blobs.Write(result);
+        if (record.HasSucceeded && !result.IsEmpty)
+            record.Result = blobs.Write(result);
         record.LastNotified = default;
         if (!record.IsNotifying)
         {
@@ -208,7 +240,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
             return;
         }
 
-        if (!record.Result.IsNone) blobs.Free(record.Result);
+        if (!record.Result.IsNone)
+            blobs.Free(record.Result);
         _index.Remove(IndexEntry(slot, record));
         _records.Free(slot);
     }
@@ -227,5 +260,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     private static TreeEntry IndexEntry(long slot, in DependencyRecord record) =>
-        new(Key(record.Indexing == DependencyIndexing.ByNumber ? record.Number : record.Job.Sequence), (long)record.Indexing, slot);
+        new(
+            Key(record.Indexing == DependencyIndexing.ByNumber ? record.Number : record.Job.Sequence),
+            (long)record.Indexing,
+            slot
+        );
 }

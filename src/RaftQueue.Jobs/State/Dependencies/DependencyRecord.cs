@@ -28,7 +28,9 @@ internal struct DependencyRecord
     /// <summary>When the hold on this record ends, in Unix milliseconds; 0 if there is none.</summary>
     public UInt48 HeldUntil;
 
-    /// <summary>One for each dependent in this shard, each link of another shard, and each timer. The record is freed at 0.</summary>
+    /// <summary>
+    /// One for each dependent in this shard, each link of another shard, and each timer. The record is freed at 0.
+    /// </summary>
     public uint References;
     public DependencyStatus Status;
     private byte _wasCancelled;

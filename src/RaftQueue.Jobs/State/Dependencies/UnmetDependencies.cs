@@ -3,8 +3,8 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// For each job, the dependencies that keep it from running. The entries are maintained in every state of the job, also while it is
-/// dead, so that a retry needs one lookup however many dependencies the job has.
+/// For each job, the dependencies that keep it from running. The entries are maintained in every state of the job, also while it
+/// is dead, so that a retry needs one lookup however many dependencies the job has.
 /// </summary>
 /// <param name="tree">(dependent, reason and the record's number, slot of the record).</param>
 internal sealed class UnmetDependencies(OrderedTree tree)
@@ -26,8 +26,10 @@ internal sealed class UnmetDependencies(OrderedTree tree)
     public UnmetDependency Set(ulong dependent, long record, ulong recordNumber, UnmetDependency reason)
     {
         UnmetDependency previous = UnmetDependency.Pending;
-        while (previous != UnmetDependency.None && !tree.Remove(Entry(dependent, record, recordNumber, previous))) previous--;
-        if (reason != UnmetDependency.None) tree.Insert(Entry(dependent, record, recordNumber, reason));
+        while (previous != UnmetDependency.None && !tree.Remove(Entry(dependent, record, recordNumber, previous)))
+            previous--;
+        if (reason != UnmetDependency.None)
+            tree.Insert(Entry(dependent, record, recordNumber, reason));
         return previous;
     }
 

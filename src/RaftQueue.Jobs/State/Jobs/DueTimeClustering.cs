@@ -25,7 +25,8 @@ internal static class DueTimeClustering
     {
         int bits = Math.Min(BitOperations.Log2((ulong)(pages / settings.PagesPerDistrict) | 1), MaxBits);
         long width = settings.HorizonMs >> bits;
-        if (bits == 0 || width == 0 || time - now < width) return 0;
+        if (bits == 0 || width == 0 || time - now < width)
+            return 0;
         return 1 + (int)(time / width & ((1L << bits) - 1));
     }
 }

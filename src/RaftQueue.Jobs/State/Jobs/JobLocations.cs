@@ -24,6 +24,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, LocationSize);
+
     // the entry's time is the slot, and its value is the location
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
@@ -67,7 +68,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         bool isRecent = TryGetRecent(slot, out location);
         if (!isRecent)
         {
-            if (!_slots.TryPin(slot, PageIntent.Read, out RecordHandle handle)) return false;
+            if (!_slots.TryPin(slot, PageIntent.Read, out RecordHandle handle))
+                return false;
             location = new BlobRef(handle.Bytes.GetUInt64(0));
             handle.Dispose();
         }
@@ -82,7 +84,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     public bool IsInMemory(long slot, out PageNumber page)
     {
         page = default;
-        if (CacheEntryFor(slot).Slot == slot) return true;
+        if (CacheEntryFor(slot).Slot == slot)
+            return true;
         page = _slots.PageOf(slot);
         return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryGetRecent(slot, out _);
     }
@@ -101,18 +104,25 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
             return;
         }
 
-        Invariant.That(_recent.Insert(new TreeEntry(slot, location.Length, PackLocation(location))), "a slot has at most one buffered location");
-        if (_recent.Count > Math.Max(MinRecent, _slots.Count / RecentShare)) FlushNextPage();
+        Invariant.That(
+            _recent.Insert(new TreeEntry(slot, location.Length, PackLocation(location))),
+            "a slot has at most one buffered location"
+        );
+        if (_recent.Count > Math.Max(MinRecent, _slots.Count / RecentShare))
+            FlushNextPage();
     }
 
     private static long PackLocation(BlobRef location) => location.Page | ((long)location.Cell << 32);
 
-    private static BlobRef LocationOf(in TreeEntry entry) => BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Sequence);
+    private static BlobRef LocationOf(in TreeEntry entry) =>
+        BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Sequence);
 
     private bool TryFindRecent(long slot, out TreeEntry entry)
     {
         entry = default;
-        return slot is > 0 and <= TreeEntry.MaxTime && _recent.TryNext(new TreeEntry(slot, 0, 0), out entry) && entry.Time == slot;
+        return slot is > 0 and <= TreeEntry.MaxTime
+            && _recent.TryNext(new TreeEntry(slot, 0, 0), out entry)
+            && entry.Time == slot;
     }
 
     private bool TryGetRecent(long slot, out BlobRef location)
@@ -126,7 +136,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     {
         ref CacheEntry cached = ref CacheEntryFor(slot);
         bool isFlushed = cached.Slot == slot && !cached.WasRecent;
-        if (!isFlushed && TryFindRecent(slot, out TreeEntry entry)) _recent.Remove(entry);
+        if (!isFlushed && TryFindRecent(slot, out TreeEntry entry))
+            _recent.Remove(entry);
     }
 
     private ref CacheEntry CacheEntryFor(long slot) => ref _cache[(int)slot & (_cache.Length - 1)];
@@ -135,12 +146,15 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private void FlushNextPage()
     {
         var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxSequence, TreeEntry.MaxValue);
-        if (!_recent.TryNext(after, out TreeEntry next) && !_recent.TryFirst(out next)) return;
+        if (!_recent.TryNext(after, out TreeEntry next) && !_recent.TryFirst(out next))
+            return;
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxFlushedEntries];
         moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Time), 0, 0), moving)];
-        foreach (ref readonly TreeEntry entry in moving) _slots.Write(entry.Time, LocationOf(entry));
+        foreach (ref readonly TreeEntry entry in moving)
+            _slots.Write(entry.Time, LocationOf(entry));
         _header.SetInt64(NextField, moving[^1].Time);
-        if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L) _cache = new CacheEntry[_cache.Length * 4];
+        if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L)
+            _cache = new CacheEntry[_cache.Length * 4];
     }
 
     /// <summary>A cached lookup.</summary>

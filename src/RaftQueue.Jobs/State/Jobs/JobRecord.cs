@@ -32,6 +32,7 @@ internal struct JobRecord
     private byte _priority;
     public JobFlags Flags;
     public uint Version;
+
     /// <summary>The number of attempts started in this run.</summary>
     public uint Attempt;
     public uint MaxAttempts;

@@ -67,8 +67,10 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
     {
-        if (!filter.Matches(ReadRare(job, _filteredRare))) return false;
-        if (filter.Worker.IsEmpty) return true;
+        if (!filter.Matches(ReadRare(job, _filteredRare)))
+            return false;
+        if (filter.Worker.IsEmpty)
+            return true;
         _filteredRun.Load(job.Run);
         return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
     }
@@ -90,7 +92,8 @@ internal sealed class JobTable : IDisposable
     public void Move(long slot, ref JobRecord job, int district, bool isLarge)
     {
         BlobRef location = LocationOf(slot);
-        if (Blobs.DistrictOf(location) == district) return;
+        if (Blobs.DistrictOf(location) == district)
+            return;
         _locations.Set(slot, Blobs.Write(EmptyRecord, district), isLarge);
         Blobs.Free(location);
         job.Payload = Blobs.Move(job.Payload, district);
@@ -103,13 +106,15 @@ internal sealed class JobTable : IDisposable
 
     public void FreeBlob(BlobRef blob)
     {
-        if (!blob.IsNone) Blobs.Free(blob);
+        if (!blob.IsNone)
+            Blobs.Free(blob);
     }
 
     /// <summary>
     /// Returns the page that holds a job's record, or the default value if the slot, which may be any value, is not in use.
     /// </summary>
-    public PageNumber PageOf(long slot) => _locations.TryGet(slot, out BlobRef location) ? new PageNumber(location.Page) : default;
+    public PageNumber PageOf(long slot) =>
+        _locations.TryGet(slot, out BlobRef location) ? new PageNumber(location.Page) : default;
 
     /// <summary>
     /// Like <see cref="PageOf"/>, but without I/O. Returns false if a page must be read first, and sets <paramref name="page"/>
@@ -117,7 +122,8 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool TryPageOf(long slot, out PageNumber page)
     {
-        if (!_locations.IsInMemory(slot, out page)) return false;
+        if (!_locations.IsInMemory(slot, out page))
+            return false;
         page = PageOf(slot);
         return true;
     }
@@ -136,7 +142,8 @@ internal sealed class JobTable : IDisposable
     public bool TryLoad(long slot, ulong sequence, out JobRecord job)
     {
         job = default;
-        if (!_locations.TryGet(slot, out BlobRef location)) return false;
+        if (!_locations.TryGet(slot, out BlobRef location))
+            return false;
         _recordAccesses++;
         using RecordHandle handle = Blobs.Pin(location, PageIntent.Read);
         job = MemoryMarshal.Read<JobRecord>(handle.Bytes);
@@ -162,7 +169,8 @@ internal sealed class JobTable : IDisposable
 
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
     {
-        if (job.Rare.IsNone) return default;
+        if (job.Rare.IsNone)
+            return default;
         Span<byte> bytes = buffer.Take(Blobs.Length(job.Rare));
         Blobs.Read(job.Rare, bytes);
         return RareFields.Read(bytes);
@@ -174,7 +182,8 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public ReadOnlySpan<byte> LimitsOf(in JobRecord job)
     {
-        if (!job.IsLimited) return default;
+        if (!job.IsLimited)
+            return default;
         Span<byte> bytes = _limits.Take(Blobs.Length(job.Rare));
         Blobs.Read(job.Rare, bytes);
         return RareFields.Read(bytes).Limits;
@@ -201,8 +210,10 @@ internal sealed class JobTable : IDisposable
     {
         job.Previous = list.Tail;
         job.Next = 0L;
-        if (list.Tail == 0) list.Head = slot;
-        else SetLink(list.Tail, JobRecord.NextOffset, slot);
+        if (list.Tail == 0)
+            list.Head = slot;
+        else
+            SetLink(list.Tail, JobRecord.NextOffset, slot);
         list.Tail = slot;
     }
 
@@ -211,10 +222,14 @@ internal sealed class JobTable : IDisposable
     {
         long previous = job.Previous;
         long next = job.Next;
-        if (previous == 0) list.Head = next;
-        else SetLink(previous, JobRecord.NextOffset, next);
-        if (next == 0) list.Tail = previous;
-        else SetLink(next, JobRecord.PreviousOffset, previous);
+        if (previous == 0)
+            list.Head = next;
+        else
+            SetLink(previous, JobRecord.NextOffset, next);
+        if (next == 0)
+            list.Tail = previous;
+        else
+            SetLink(next, JobRecord.PreviousOffset, previous);
         job.Previous = 0L;
         job.Next = 0L;
     }
@@ -227,7 +242,8 @@ internal sealed class JobTable : IDisposable
 
     private BlobRef LocationOf(long slot)
     {
-        if (!_locations.TryGet(slot, out BlobRef location)) Invariant.Broken("the accessed job slot has a record");
+        if (!_locations.TryGet(slot, out BlobRef location))
+            Invariant.Broken("the accessed job slot has a record");
         return location;
     }
 }

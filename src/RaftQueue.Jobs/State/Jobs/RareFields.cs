@@ -36,7 +36,9 @@ internal ref struct RareFields
     /// </summary>
     public JobReference MovedTo;
 
-    /// <summary>For a dead letter, see <see cref="Commands.DeadLetterCommand.DiedIn"/>. Stored only with <see cref="Origin"/>.</summary>
+    /// <summary>
+    /// For a dead letter, see <see cref="Commands.DeadLetterCommand.DiedIn"/>. Stored only with <see cref="Origin"/>.
+    /// </summary>
     public ReadOnlySpan<byte> DiedIn;
     public ReadOnlySpan<byte> Group;
 
@@ -58,25 +60,32 @@ internal ref struct RareFields
         writer.WriteStringOrNil(UniqueKey);
         writer.WriteInt64OrNil(TimeoutMs);
         bool hasLaterFields = !Origin.IsNone || !MovedTo.IsNone || !Group.IsEmpty || !DependsOn.IsEmpty || !Limits.IsEmpty;
-        if (Schedule.IsEmpty && !hasLaterFields) return;
+        if (Schedule.IsEmpty && !hasLaterFields)
+            return;
         writer.WriteStringOrNil(Schedule);
         writer.WriteInt64(Schedule.IsEmpty ? 0 : ScheduledForMs);
-        if (!hasLaterFields) return;
+        if (!hasLaterFields)
+            return;
         Origin.Write(writer);
-        if (!Origin.IsNone) writer.WriteBinaryOrNil(DiedIn);
+        if (!Origin.IsNone)
+            writer.WriteBinaryOrNil(DiedIn);
         MovedTo.Write(writer);
-        if (Group.IsEmpty && DependsOn.IsEmpty && Limits.IsEmpty) return;
+        if (Group.IsEmpty && DependsOn.IsEmpty && Limits.IsEmpty)
+            return;
         writer.WriteStringOrNil(Group);
-        if (DependsOn.IsEmpty && Limits.IsEmpty) return;
+        if (DependsOn.IsEmpty && Limits.IsEmpty)
+            return;
         writer.WriteBinaryOrNil(DependsOn);
-        if (!Limits.IsEmpty) writer.WriteRaw(Limits);
+        if (!Limits.IsEmpty)
+            writer.WriteRaw(Limits);
     }
 
     public static RareFields Read(ReadOnlySpan<byte> bytes)
     {
         RareFields fields = default;
         var reader = new MessagePackReader(bytes);
-        bool isValid = reader.TryReadInt64OrNil(out fields.ExpireAfterMs)
+        bool isValid =
+            reader.TryReadInt64OrNil(out fields.ExpireAfterMs)
             && reader.TryReadInt64OrNil(out fields.KeepMs)
             && reader.TryReadInt64OrNil(out fields.KeepDeadMs)
             && reader.TryReadRetryOrNil(out fields.Retry)
@@ -85,10 +94,18 @@ internal ref struct RareFields
             && reader.TryReadStringOrNil(out fields.ContentType)
             && reader.TryReadStringOrNil(out fields.UniqueKey)
             && reader.TryReadInt64OrNil(out fields.TimeoutMs)
-            && (reader.IsAtEnd || (reader.TryReadStringOrNil(out fields.Schedule) && reader.TryReadInt64(out fields.ScheduledForMs)))
-            && (reader.IsAtEnd || (JobReference.TryRead(ref reader, out fields.Origin)
-                && (fields.Origin.IsNone || reader.TryReadBinaryOrNil(out fields.DiedIn))
-                && JobReference.TryRead(ref reader, out fields.MovedTo)))
+            && (
+                reader.IsAtEnd
+                || (reader.TryReadStringOrNil(out fields.Schedule) && reader.TryReadInt64(out fields.ScheduledForMs))
+            )
+            && (
+                reader.IsAtEnd
+                || (
+                    JobReference.TryRead(ref reader, out fields.Origin)
+                    && (fields.Origin.IsNone || reader.TryReadBinaryOrNil(out fields.DiedIn))
+                    && JobReference.TryRead(ref reader, out fields.MovedTo)
+                )
+            )
             && (reader.IsAtEnd || reader.TryReadStringOrNil(out fields.Group))
             && (reader.IsAtEnd || reader.TryReadBinaryOrNil(out fields.DependsOn))
             && (reader.IsAtEnd || reader.TryReadRaw(out fields.Limits))

@@ -50,8 +50,10 @@ internal sealed class RunData(BlobStore blobs)
         {
             for (int i = AttemptCount - 1; i >= 0; i--)
             {
-                if (_attempts[i].Outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled) break;
-                if (_attempts[i].Error.Length > 0) return Bytes(_attempts[i].Error);
+                if (_attempts[i].Outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
+                    break;
+                if (_attempts[i].Error.Length > 0)
+                    return Bytes(_attempts[i].Error);
             }
 
             return default;
@@ -76,7 +78,8 @@ internal sealed class RunData(BlobStore blobs)
         AttemptCount = 0;
         _progress = default;
         _result = default;
-        if (blob.IsNone) return;
+        if (blob.IsNone)
+            return;
         int length = blobs.Length(blob);
         Reserve(length);
         blobs.Read(blob, _bytes);
@@ -90,7 +93,8 @@ internal sealed class RunData(BlobStore blobs)
     public void Trim()
     {
         _encoded.Trim();
-        if (_bytes.Length > RetainedBytes) _bytes = new byte[InitialBytes];
+        if (_bytes.Length > RetainedBytes)
+            _bytes = new byte[InitialBytes];
     }
 
     /// <summary>Starts a new attempt. <paramref name="leaseKey"/> is the slot of the lease's idempotency key, or 0.</summary>
@@ -102,7 +106,12 @@ internal sealed class RunData(BlobStore blobs)
             AttemptCount--;
         }
 
-        _attempts[AttemptCount++] = new RunAttempt { Number = number, StartedAt = now, Worker = Store(worker) };
+        _attempts[AttemptCount++] = new RunAttempt
+        {
+            Number = number,
+            StartedAt = now,
+            Worker = Store(worker),
+        };
         StartedAt = now;
         FinishedAt = 0;
         LeaseKey = leaseKey;
@@ -151,7 +160,8 @@ internal sealed class RunData(BlobStore blobs)
     public BlobRef Save(BlobRef old, int district = 0)
     {
         ReadOnlySpan<byte> encoded = Encode();
-        if (!old.IsNone) blobs.Free(old);
+        if (!old.IsNone)
+            blobs.Free(old);
         return blobs.Write(encoded, district);
     }
 
@@ -160,7 +170,8 @@ internal sealed class RunData(BlobStore blobs)
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
         AttemptCount = bytes[0] & ~HasLeaseKey;
         int offset = 1;
-        if ((bytes[0] & HasLeaseKey) != 0) LeaseKey = (long)VarInt.Read(bytes, ref offset);
+        if ((bytes[0] & HasLeaseKey) != 0)
+            LeaseKey = (long)VarInt.Read(bytes, ref offset);
         StartedAt = (long)VarInt.Read(bytes, ref offset);
         FinishedAt = DecodeEnd(StartedAt, VarInt.Read(bytes, ref offset));
         int progress = (int)VarInt.Read(bytes, ref offset);
@@ -175,7 +186,8 @@ internal sealed class RunData(BlobStore blobs)
             attempt.StartedAt = previous += (long)VarInt.Read(bytes, ref offset);
             attempt.EndedAt = DecodeEnd(previous, VarInt.Read(bytes, ref offset));
             ulong length = VarInt.Read(bytes, ref offset);
-            if (length != SameWorker) worker = Next(ref offset, (int)length - 1);
+            if (length != SameWorker)
+                worker = Next(ref offset, (int)length - 1);
             attempt.Worker = worker;
             int error = (int)VarInt.Read(bytes, ref offset);
             attempt.Error = Next(ref offset, error);
@@ -189,11 +201,13 @@ internal sealed class RunData(BlobStore blobs)
     private ReadOnlySpan<byte> Encode()
     {
         int size = HeaderBytes + _progress.Length + _result.Length;
-        for (int i = 0; i < AttemptCount; i++) size += AttemptBytes + _attempts[i].Worker.Length + _attempts[i].Error.Length;
+        for (int i = 0; i < AttemptCount; i++)
+            size += AttemptBytes + _attempts[i].Worker.Length + _attempts[i].Error.Length;
         Span<byte> bytes = _encoded.Take(size);
         bytes[0] = (byte)(AttemptCount | (LeaseKey == 0 ? 0 : HasLeaseKey));
         int offset = 1;
-        if (LeaseKey != 0) VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
+        if (LeaseKey != 0)
+            VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
         VarInt.Write(bytes, ref offset, (ulong)StartedAt);
         VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
         VarInt.Write(bytes, ref offset, (ulong)_progress.Length);
@@ -207,7 +221,11 @@ internal sealed class RunData(BlobStore blobs)
             bytes[offset++] = (byte)attempt.Outcome;
             VarInt.Write(bytes, ref offset, attempt.Number);
             VarInt.Write(bytes, ref offset, (ulong)(attempt.StartedAt - previous));
-            VarInt.Write(bytes, ref offset, EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
+            VarInt.Write(
+                bytes,
+                ref offset,
+                EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt)
+            );
             WriteWorker(bytes, ref offset, Bytes(attempt.Worker), worker);
             VarInt.Write(bytes, ref offset, (ulong)attempt.Error.Length);
             Append(bytes, ref offset, attempt.Error);
@@ -223,7 +241,8 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>Encodes an end time relative to its start. The value 0 means that there is no end yet.</summary>
     private static ulong EncodeEnd(long start, long end)
     {
-        if (end == 0) return 0;
+        if (end == 0)
+            return 0;
         Invariant.That(end >= start, "an end time is not before its start time");
         return (ulong)(end - start) + 1;
     }
@@ -258,7 +277,8 @@ internal sealed class RunData(BlobStore blobs)
 
     private ByteRange Store(ReadOnlySpan<byte> value)
     {
-        if (value.IsEmpty) return default;
+        if (value.IsEmpty)
+            return default;
         Reserve(_used + value.Length);
         value.CopyTo(_bytes.AsSpan(_used));
         var range = new ByteRange(_used, value.Length);
@@ -268,6 +288,7 @@ internal sealed class RunData(BlobStore blobs)
 
     private void Reserve(int length)
     {
-        if (length > _bytes.Length) Array.Resize(ref _bytes, Math.Max(length, 2 * _bytes.Length));
+        if (length > _bytes.Length)
+            Array.Resize(ref _bytes, Math.Max(length, 2 * _bytes.Length));
     }
 }

@@ -20,8 +20,10 @@ public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsClusterWid
     {
         writer.WriteArrayHeader(FieldCount);
         writer.WriteInt64OrNil(Concurrency);
-        if (Rate is null) writer.WriteNil();
-        else Rate.Write(writer);
+        if (Rate is null)
+            writer.WriteNil();
+        else
+            Rate.Write(writer);
         writer.WriteBool(IsClusterWide);
     }
 
@@ -30,8 +32,8 @@ public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsClusterWid
     {
         RateLimit? rate = null;
         bool isClusterWide = false;
-        bool isRead = reader.TryReadArray(FieldCount)
-            & reader.TryReadInt64OrNil(out long? concurrency)
+        bool isRead =
+            reader.TryReadArray(FieldCount) & reader.TryReadInt64OrNil(out long? concurrency)
             && concurrency is null or >= 0
             && (reader.TryReadNil() || RateLimit.TryRead(ref reader, out rate))
             && reader.TryReadBool(out isClusterWide);

@@ -15,7 +15,9 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
 
     // each record references a blob: [ name, limit ]
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, sizeof(ulong));
-    private readonly SortedList<byte[], Setting> _byName = new(Comparer<byte[]>.Create((one, other) => one.AsSpan().SequenceCompareTo(other)));
+    private readonly SortedList<byte[], Setting> _byName = new(
+        Comparer<byte[]>.Create((one, other) => one.AsSpan().SequenceCompareTo(other))
+    );
     private readonly List<int> _prefixLengths = []; // of the wildcard names, longest first
 
     public int Count => _byName.Count;
@@ -36,7 +38,8 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     }
 
     /// <summary>Returns the setting for exactly this name, or null.</summary>
-    public Limit? Get(ReadOnlySpan<byte> name) => _byName.TryGetValue(name.ToArray(), out Setting? setting) ? setting.Limit : null;
+    public Limit? Get(ReadOnlySpan<byte> name) =>
+        _byName.TryGetValue(name.ToArray(), out Setting? setting) ? setting.Limit : null;
 
     /// <summary>
     /// Returns the setting that applies to a name: its own, otherwise that of the longest matching prefix. Returns null if the
@@ -44,11 +47,14 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     /// </summary>
     public Limit? For(ReadOnlySpan<byte> name)
     {
-        if (_byName.Count == 0) return null;
-        if (Get(name) is { } own) return own;
+        if (_byName.Count == 0)
+            return null;
+        if (Get(name) is { } own)
+            return own;
         foreach (int length in _prefixLengths)
         {
-            if (length <= name.Length && Get([.. name[..length], Wildcard]) is { } shared) return shared;
+            if (length <= name.Length && Get([.. name[..length], Wildcard]) is { } shared)
+                return shared;
         }
 
         return null;
@@ -75,7 +81,8 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     /// <summary>Removes a setting. Returns false if it does not exist.</summary>
     public bool Remove(ReadOnlySpan<byte> name)
     {
-        if (!_byName.Remove(name.ToArray(), out Setting? setting)) return false;
+        if (!_byName.Remove(name.ToArray(), out Setting? setting))
+            return false;
         blobs.Free(_slab.Read<BlobRef>(setting.Slot));
         _slab.Free(setting.Slot);
         RebuildPrefixLengths();
@@ -85,7 +92,9 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     private void RebuildPrefixLengths()
     {
         _prefixLengths.Clear();
-        _prefixLengths.AddRange(_byName.Keys.Where(name => name[^1] == Wildcard).Select(name => name.Length - 1).Distinct().OrderDescending());
+        _prefixLengths.AddRange(
+            _byName.Keys.Where(name => name[^1] == Wildcard).Select(name => name.Length - 1).Distinct().OrderDescending()
+        );
     }
 
     private sealed record Setting(long Slot, Limit Limit);

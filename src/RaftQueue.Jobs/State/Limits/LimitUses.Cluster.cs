@@ -48,7 +48,8 @@ internal sealed partial class LimitUses
     /// </summary>
     public void Request(ReadOnlySpan<byte> name, long permits, long now)
     {
-        if (!HasRemoteHome(name)) return;
+        if (!HasRemoteHome(name))
+            return;
         Limit allowed = state.Limits.For(name)!;
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
@@ -61,7 +62,8 @@ internal sealed partial class LimitUses
 
     /// <summary>Whether permits were requested just now, and the home shard has not responded yet.</summary>
     public bool AwaitsResponse(long limit, long now) =>
-        TryFind(limit, out long slot) && _slab.Read<LimitUse>(slot) is { AwaitsResponse: true } use
+        TryFind(limit, out long slot)
+        && _slab.Read<LimitUse>(slot) is { AwaitsResponse: true } use
         && now < use.RequestedAt + UnusedMs;
 
     /// <summary>Applies a message from another shard.</summary>
@@ -69,8 +71,10 @@ internal sealed partial class LimitUses
     {
         long limit = state.NumberOf(message.Name);
         long slot = FindOrCreate(limit, message.Name);
-        if (message.Lent is { } lent) Borrow(slot, lent, now);
-        else ApplyReport(limit, slot, message, now);
+        if (message.Lent is { } lent)
+            Borrow(slot, lent, now);
+        else
+            ApplyReport(limit, slot, message, now);
         ScheduleCheck(limit, slot, now);
     }
 
@@ -79,8 +83,10 @@ internal sealed partial class LimitUses
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Borrowed += permits;
         use.Spare += permits;
-        if (permits > 0) use.BorrowedAt = now;
-        if (permits > 0 && use.AwaitsResponse) use.AwaitsWorker = false;
+        if (permits > 0)
+            use.BorrowedAt = now;
+        if (permits > 0 && use.AwaitsResponse)
+            use.AwaitsWorker = false;
         use.Requested = Math.Max(0, use.Requested - permits);
         use.RequestedAt = now;
         use.AwaitsResponse = false;
@@ -96,12 +102,14 @@ internal sealed partial class LimitUses
         use.Unreported = Math.Max(0, use.Unreported - report.Unused - report.Started);
         if (state.Limits.For(report.Name) is { Rate: { } rate } allowed)
         {
-            if (report.Started > 0) AddStarts(ref use, allowed, report.Started, now);
+            if (report.Started > 0)
+                AddStarts(ref use, allowed, report.Started, now);
             AddDebt(ref use, rate, -report.Unused, now);
         }
 
         _slab.Write(slot, use);
-        if (report.Requested == 0) return;
+        if (report.Requested == 0)
+            return;
         var request = new TreeEntry(limit, FirstShard + report.From.Value, report.Requested);
         if (TryFindWaiting(limit, request.Sequence - 1, out TreeEntry earlier) && earlier.Sequence == request.Sequence)
         {
@@ -120,11 +128,13 @@ internal sealed partial class LimitUses
     private void Lend(long slot, ReadOnlySpan<byte> name, in TreeEntry request, long free, long now)
     {
         long permits = Math.Min(request.Value, free);
-        if (permits < request.Value) _index.Insert(request with { Value = request.Value - permits });
+        if (permits < request.Value)
+            _index.Insert(request with { Value = request.Value - permits });
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Lent += permits;
         use.Unreported += permits;
-        if (state.Limits.For(name)?.Rate is { } rate) AddDebt(ref use, rate, permits, now);
+        if (state.Limits.For(name)?.Rate is { } rate)
+            AddDebt(ref use, rate, permits, now);
         _slab.Write(slot, use);
         Send(new ShardId((ushort)(request.Sequence - FirstShard)), new LimitPermitCommand { Name = name, Lent = permits });
         ScheduleCheck(request.Time, slot, now);
@@ -142,7 +152,8 @@ internal sealed partial class LimitUses
         };
         use.Borrowed -= report.Released + report.Unused;
         use.Spare -= report.Unused;
-        if (now >= use.RequestedAt + RequestRetryMs) use.Requested = 0;
+        if (now >= use.RequestedAt + RequestRetryMs)
+            use.Requested = 0;
         long wanted = Math.Max(use.Wanted, holdsJobs ? 1 : 0);
         (use.Started, use.Wanted) = (0, 0);
         if (wanted > 0 && HasRemoteHome(name))
@@ -150,17 +161,20 @@ internal sealed partial class LimitUses
             // Jobs that were leased before the limit was set use up the first permits.
             wanted += Math.Max(0, use.Running - use.Borrowed) + (holdsJobs && use.Claim.ReservesSlot ? 1 : 0);
             report.Requested = Math.Max(0, wanted - use.Spare - use.Requested);
-            if (report.Requested > 0 && use.Requested == 0) (use.RequestedAt, use.AwaitsResponse) = (now, true);
+            if (report.Requested > 0 && use.Requested == 0)
+                (use.RequestedAt, use.AwaitsResponse) = (now, true);
             use.Requested += report.Requested;
         }
 
-        if (report is not { Requested: 0, Started: 0, Unused: 0, Released: 0 }) Send(state.ShardOf(name), report);
+        if (report is not { Requested: 0, Started: 0, Unused: 0, Released: 0 })
+            Send(state.ShardOf(name), report);
     }
 
     /// <summary>How long spare permits are kept: a multiple of <see cref="UnusedMs"/>, the interval of their timer.</summary>
     private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name)
     {
-        if (use.AwaitsWorker) return NextPollMs;
+        if (use.AwaitsWorker)
+            return NextPollMs;
         return use.Claim != default && IsFirstOfSeveral(use.Claim, name) ? 2 * UnusedMs : UnusedMs;
     }
 
@@ -169,18 +183,21 @@ internal sealed partial class LimitUses
     /// </summary>
     private static void NoteWorker(ref LimitUse use, long now)
     {
-        if (use is { AwaitsWorker: true, Spare: > 0 }) (use.BorrowedAt, use.AwaitsWorker) = (now, false);
+        if (use is { AwaitsWorker: true, Spare: > 0 })
+            (use.BorrowedAt, use.AwaitsWorker) = (now, false);
     }
 
     /// <summary>Whether the claiming job needs other cluster-wide limits, all of which sort after this one.</summary>
     private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
     {
         bool hasLater = false;
-        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
         {
-            if (state.Limits.For(names.Current) is not { IsClusterWide: true }) continue;
+            if (state.Limits.For(names.Current) is not { IsClusterWide: true })
+                continue;
             int order = names.Current.SequenceCompareTo(name);
-            if (order < 0) return false;
+            if (order < 0)
+                return false;
             hasLater |= order > 0;
         }
 
@@ -190,10 +207,12 @@ internal sealed partial class LimitUses
     /// <summary>Whether the claiming job waits for another shard's permit of a limit that sorts before this one.</summary>
     private bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
     {
-        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext();)
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
         {
-            if (names.Current.SequenceCompareTo(name) >= 0 || !HasRemoteHome(names.Current)) continue;
-            if (FreePermits(names.Current, now, claim.Sequence) <= 0) return true;
+            if (names.Current.SequenceCompareTo(name) >= 0 || !HasRemoteHome(names.Current))
+                continue;
+            if (FreePermits(names.Current, now, claim.Sequence) <= 0)
+                return true;
         }
 
         return false;

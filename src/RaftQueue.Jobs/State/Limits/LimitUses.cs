@@ -22,7 +22,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// <param name="sequence">The requesting job, which may use a permit that is reserved for it, or 0 for any job.</param>
     public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
-        if (state.Limits.For(name) is not { } allowed) return long.MaxValue;
+        if (state.Limits.For(name) is not { } allowed)
+            return long.MaxValue;
         LimitUse use = Read(name, now, sequence);
         return Math.Min(FreeSlots(use, allowed, name), FreeStarts(use, allowed, name, now));
     }
@@ -36,8 +37,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// </summary>
     public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
-        if (FreePermits(name, now, sequence) > 0) return false;
-        if (!HasRemoteHome(name)) return true;
+        if (FreePermits(name, now, sequence) > 0)
+            return false;
+        if (!HasRemoteHome(name))
+            return true;
         LimitUse use = Read(name, now, sequence);
         return use.Requested > 0 || use.Spare > 0 || use.Running >= state.Limits.For(name)!.Concurrency;
     }
@@ -48,7 +51,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// </summary>
     public bool IsRateExhaustedFor(ReadOnlySpan<byte> name, long durationMs, long now)
     {
-        if (state.Limits.For(name)?.Rate is not { } rate) return false;
+        if (state.Limits.For(name)?.Rate is not { } rate)
+            return false;
         LimitUse use = Read(name, now, sequence: 0);
         return PermitsLeft(use with { Unreported = 0 }, rate, now + durationMs) <= 0
             || (rate.PerMs > durationMs && use is { Spare: 0, Requested: > 0 } && now >= use.RequestedAt + durationMs);
@@ -68,7 +72,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             LimitUse use = _slab.Read<LimitUse>(slot);
             AddDebt(ref use, rate, 1, now);
             AddStarts(ref use, allowed, 1, now);
-            if (HasRemoteHome(name)) use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
+            if (HasRemoteHome(name))
+                use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
             _slab.Write(slot, use);
         }
 
@@ -78,17 +83,21 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// <summary>Changes the number of leased jobs that hold a permit, without counting a start.</summary>
     public void AddRunning(ReadOnlySpan<byte> name, long jobs, long now)
     {
-        if (jobs == 0) return;
+        if (jobs == 0)
+            return;
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Running += jobs;
         Primitives.Invariant.That(use.Running >= 0, "a permit is released only once");
-        if (jobs > 0) NoteWorker(ref use, now);
+        if (jobs > 0)
+            NoteWorker(ref use, now);
         UseSpares(ref use);
         _slab.Write(slot, use);
-        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit))) ScheduleCheck(limit, slot, now);
-        else if (jobs < 0) SetTimerOrFree(limit, slot, now);
+        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit)))
+            ScheduleCheck(limit, slot, now);
+        else if (jobs < 0)
+            SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>
@@ -99,15 +108,18 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         _index.Insert(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
-        if (HasRemoteHome(name)) ScheduleCheck(limit, slot, now);
-        else SetTimerOrFree(limit, slot, now);
+        if (HasRemoteHome(name))
+            ScheduleCheck(limit, slot, now);
+        else
+            SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>Undoes <see cref="Hold"/>.</summary>
     public void RemoveHold(long limit, PageNumber queue, long now, bool isWholeQueue = false)
     {
         _index.Remove(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
-        if (!Holds(limit) && TryFind(limit, out long slot)) SetTimerOrFree(limit, slot, now);
+        if (!Holds(limit) && TryFind(limit, out long slot))
+            SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>The claim on the limit; the default value if there is none or it has lapsed.</summary>
@@ -122,8 +134,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         use.Claim = claim;
         NoteWorker(ref use, now);
         _slab.Write(slot, use);
-        if (changesCapacity) ScheduleCheck(limit, slot, now);
-        else SetTimerOrFree(limit, slot, now);
+        if (changesCapacity)
+            ScheduleCheck(limit, slot, now);
+        else
+            SetTimerOrFree(limit, slot, now);
     }
 
     /// <summary>
@@ -133,10 +147,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
-            if (next.Sequence != 0) continue;
+            if (next.Sequence != 0)
+                continue;
             LimitUse use = _slab.Read<LimitUse>(next.Value);
-            if (use.Claim != default) _slab.Write(next.Value, use with { Claim = default });
-            if (Holds(next.Time)) ScheduleCheck(next.Time, next.Value, now);
+            if (use.Claim != default)
+                _slab.Write(next.Value, use with { Claim = default });
+            if (Holds(next.Time))
+                ScheduleCheck(next.Time, next.Value, now);
         }
     }
 
@@ -151,15 +168,20 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         byte[] name = NameOf(use);
         state.Timers.Remove(timer);
         use.TimerAt = 0;
-        if (use.Claim.UntilMs <= now) use.Claim = default;
+        if (use.Claim.UntilMs <= now)
+            use.Claim = default;
         bool waits = TryFindWaiting(limit, use.LastOffered, out TreeEntry waiting) || TryFindWaiting(limit, 0, out waiting);
         ReportToHome(ref use, name, waits, now);
         _slab.Write(slot, use);
         var offer = new Offer(limit, use.Claim.ReservesSlot ? use.Claim.Slot : 0);
         long free = waits ? FreePermits(name, now) : 0;
-        if (waits && free <= 0 && use.Claim.ReservesSlot
+        if (
+            waits
+            && free <= 0
+            && use.Claim.ReservesSlot
             && (waiting.Sequence >= FirstShard || TryFindWaiting(limit, FirstShard - 1, out waiting))
-            && LacksEarlierPermit(use.Claim, name, now))
+            && LacksEarlierPermit(use.Claim, name, now)
+        )
         {
             free = FreePermits(name, now, use.Claim.Sequence);
         }
@@ -185,22 +207,26 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// <summary>Returns the record as seen by one job, which ignores a claim that has lapsed or is the job's own.</summary>
     private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
     {
-        if (!TryFind(state.NumberOf(name), out long slot)) return default;
+        if (!TryFind(state.NumberOf(name), out long slot))
+            return default;
         LimitUse use = _slab.Read<LimitUse>(slot);
-        if (use.Claim.UntilMs <= now || use.Claim.Sequence == sequence) use.Claim = default;
+        if (use.Claim.UntilMs <= now || use.Claim.Sequence == sequence)
+            use.Claim = default;
         return use;
     }
 
     private long FreeSlots(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name)
     {
-        if (allowed.Concurrency is not { } concurrency) return long.MaxValue;
+        if (allowed.Concurrency is not { } concurrency)
+            return long.MaxValue;
         long free = concurrency - use.Running - use.Lent;
         return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
     }
 
     private long FreeStarts(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name, long now)
     {
-        if (allowed.Rate is not { } rate) return long.MaxValue;
+        if (allowed.Rate is not { } rate)
+            return long.MaxValue;
         long free = PermitsLeft(use, rate, now);
         return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
     }
@@ -213,14 +239,16 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private bool TryFind(long limit, out long slot)
     {
-        bool isFound = _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Time == limit && entry.Sequence == 0;
+        bool isFound =
+            _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Time == limit && entry.Sequence == 0;
         slot = isFound ? entry.Value : 0;
         return isFound;
     }
 
     private long FindOrCreate(long limit, ReadOnlySpan<byte> name)
     {
-        if (TryFind(limit, out long slot)) return slot;
+        if (TryFind(limit, out long slot))
+            return slot;
         slot = _slab.Allocate();
         _slab.Write(slot, new LimitUse { Name = blobs.Write(name) });
         _index.Insert(new TreeEntry(limit, 0, slot));
@@ -230,7 +258,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     private void Free(long limit, long slot, in LimitUse use)
     {
         blobs.Free(use.Name);
-        if (!use.Starts.IsNone) blobs.Free(use.Starts);
+        if (!use.Starts.IsNone)
+            blobs.Free(use.Starts);
         _index.Remove(new TreeEntry(limit, 0, slot));
         _slab.Free(slot);
     }
@@ -241,17 +270,25 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         RateLimit? rate = state.Limits.For(NameOf(use))?.Rate;
         bool holds = Holds(limit);
-        if (use.Claim != default) ScheduleCheck(limit, slot, Math.Max(now, use.Claim.UntilMs));
-        if (use.Spare > 0) ScheduleCheck(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
-        if (use.Requested > 0) ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + RequestRetryMs));
-        if (rate is not null && use.Claim.ReservesSlot) AwaitPermits(limit, slot, rate, 1, now);
-        if (rate is not null && holds) AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
-        if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 }) return;
+        if (use.Claim != default)
+            ScheduleCheck(limit, slot, Math.Max(now, use.Claim.UntilMs));
+        if (use.Spare > 0)
+            ScheduleCheck(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
+        if (use.Requested > 0)
+            ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + RequestRetryMs));
+        if (rate is not null && use.Claim.ReservesSlot)
+            AwaitPermits(limit, slot, rate, 1, now);
+        if (rate is not null && holds)
+            AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
+        if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 })
+            return;
 
         // Starts within the rate's last interval still count.
         long until = rate is not null && !use.Starts.IsNone ? FewerFrom(use, 1, rate.PerMs) : 0;
-        if (until > now) ScheduleCheck(limit, slot, until);
-        else if (_slab.Read<LimitUse>(slot).TimerAt == 0) Free(limit, slot, use);
+        if (until > now)
+            ScheduleCheck(limit, slot, until);
+        else if (_slab.Read<LimitUse>(slot).TimerAt == 0)
+            Free(limit, slot, use);
     }
 
     /// <summary>
@@ -261,7 +298,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
         long fewerThan = rate.Permits - use.Unreported - (permits - 1);
-        if (PermitsLeft(use, rate, now) >= permits || fewerThan <= 0 || permits > rate.Burst) return;
+        if (PermitsLeft(use, rate, now) >= permits || fewerThan <= 0 || permits > rate.Burst)
+            return;
         long inBucket = now + rate.MsUntilNext(DebtOf(use, rate, now) + ((permits - 1) * rate.PerMs));
         long inSpan = use.Starts.IsNone ? 0 : FewerFrom(use, fewerThan, rate.PerMs);
         ScheduleCheck(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
@@ -271,8 +309,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     private void ScheduleCheck(long limit, long slot, long at)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
-        if (use.TimerAt != 0 && use.TimerAt <= at) return;
-        if (use.TimerAt != 0) state.Timers.Remove(TimerKind.Limit, use.TimerAt, (ulong)limit, slot);
+        if (use.TimerAt != 0 && use.TimerAt <= at)
+            return;
+        if (use.TimerAt != 0)
+            state.Timers.Remove(TimerKind.Limit, use.TimerAt, (ulong)limit, slot);
         use.TimerAt = at;
         state.Timers.Insert(TimerKind.Limit, at, (ulong)limit, slot);
         _slab.Write(slot, use);
@@ -302,7 +342,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private void AddStarts(ref LimitUse use, Limit allowed, long starts, long now)
     {
-        if (use.Starts.IsNone) use.Starts = blobs.Write(NoStarts);
+        if (use.Starts.IsNone)
+            use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
         // Lent permits already lose a round trip per interval, so cluster-wide limits use finer buckets, which lose less.
         int groups = allowed.IsClusterWide ? 2 * StartHistory.BucketsPerSpan : StartHistory.BucketsPerSpan;
@@ -311,7 +352,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private long StartsSince(in LimitUse use, long fromMs)
     {
-        if (use.Starts.IsNone) return 0;
+        if (use.Starts.IsNone)
+            return 0;
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Read);
         return MemoryMarshal.AsRef<StartHistory>(history.Bytes).Since(fromMs);
     }

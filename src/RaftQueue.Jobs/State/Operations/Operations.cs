@@ -80,7 +80,8 @@ internal sealed class Operations
     public bool TryFind(in OperationId id, out OperationRecord operation)
     {
         operation = default;
-        if (!_slab.TryPin(id.Slot, PageIntent.Read, out RecordHandle record)) return false;
+        if (!_slab.TryPin(id.Slot, PageIntent.Read, out RecordHandle record))
+            return false;
         record.Dispose();
         operation = _slab.Read<OperationRecord>(id.Slot);
         return operation.Number == id.Number;
@@ -91,7 +92,8 @@ internal sealed class Operations
     {
         foreach (RunningOperation operation in _running)
         {
-            if (operation.Record.Queue == queue.Value && operation.Record.Phase != OperationPhase.Done) return true;
+            if (operation.Record.Queue == queue.Value && operation.Record.Phase != OperationPhase.Done)
+                return true;
         }
 
         return false;
@@ -111,8 +113,10 @@ internal sealed class Operations
     {
         foreach (RunningOperation operation in _running)
         {
-            if (operation.Record.Phase != OperationPhase.Scanning || !operation.Record.Covers(job)) continue;
-            if (operation.Selection.TryFind(job.Sequence, out _)) continue;
+            if (operation.Record.Phase != OperationPhase.Scanning || !operation.Record.Covers(job))
+                continue;
+            if (operation.Selection.TryFind(job.Sequence, out _))
+                continue;
             operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, Matches(operation, job)), _state.IsLarge);
         }
     }
@@ -134,7 +138,8 @@ internal sealed class Operations
     {
         foreach (RunningOperation operation in _running)
         {
-            if (operation.Record.Cursor == slot) operation.Record.Cursor = next;
+            if (operation.Record.Cursor == slot)
+                operation.Record.Cursor = next;
         }
     }
 
@@ -154,7 +159,8 @@ internal sealed class Operations
         {
             if (!operation.Record.ClaimsJobs || !operation.Record.Covers(job) || oldest?.Record.Number < operation.Record.Number)
                 continue;
-            if (operation.Selection.TryFind(job.Sequence, out JobSelection.Entry entry) && entry.IsSelected) oldest = operation;
+            if (operation.Selection.TryFind(job.Sequence, out JobSelection.Entry entry) && entry.IsSelected)
+                oldest = operation;
         }
 
         return oldest;
@@ -177,7 +183,8 @@ internal sealed class Operations
         job.State = JobState.Ready;
         foreach (RunningOperation cancel in _running)
         {
-            if (Overrules(cancel.Record, retry.Record) && cancel.Record.Covers(job) && Matches(cancel, job)) return true;
+            if (Overrules(cancel.Record, retry.Record) && cancel.Record.Covers(job) && Matches(cancel, job))
+                return true;
         }
 
         return false;
@@ -190,7 +197,8 @@ internal sealed class Operations
     public void End(RunningOperation operation)
     {
         operation.Record.Phase = OperationPhase.Done;
-        foreach (RunningOperation done in _running.FindAll(IsUnneeded)) Retire(done);
+        foreach (RunningOperation done in _running.FindAll(IsUnneeded))
+            Retire(done);
     }
 
     /// <summary>Removes a finished operation and its timer.</summary>
@@ -204,7 +212,8 @@ internal sealed class Operations
     /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
-        if (!_dirty && !AnyRunning) return;
+        if (!_dirty && !AnyRunning)
+            return;
         _dirty = false;
         long next = 0;
         for (int i = _running.Count - 1; i >= 0; i--)
@@ -220,8 +229,11 @@ internal sealed class Operations
     }
 
     private static bool Overrules(in OperationRecord cancel, in OperationRecord retry) =>
-        cancel.Action == BulkAction.Cancel && retry.Action == BulkAction.Retry && retry.Phase != OperationPhase.Done
-        && retry.Number < cancel.Number && (retry.Queue == 0 || cancel.IncludesQueue(retry.Queue));
+        cancel.Action == BulkAction.Cancel
+        && retry.Action == BulkAction.Retry
+        && retry.Phase != OperationPhase.Done
+        && retry.Number < cancel.Number
+        && (retry.Queue == 0 || cancel.IncludesQueue(retry.Queue));
 
     private bool IsUnneeded(RunningOperation operation) =>
         operation.Record.Phase == OperationPhase.Done && !_running.Exists(other => Overrules(operation.Record, other.Record));

@@ -16,7 +16,9 @@ internal sealed class RunningOperation
     {
         var reader = new MessagePackReader(arguments);
         Invariant.That(
-            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target), "the target of an accepted operation can be decoded");
+            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target),
+            "the target of an accepted operation can be decoded"
+        );
         _filter = arguments[reader.Position..].ToArray();
         Slot = slot;
         Record = record;
@@ -42,7 +44,9 @@ internal sealed class RunningOperation
     public void Count(bool isChanged)
     {
         Record.Matched++;
-        if (isChanged) Record.Changed++;
-        else Record.Skipped++;
+        if (isChanged)
+            Record.Changed++;
+        else
+            Record.Skipped++;
     }
 }

@@ -26,14 +26,16 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     {
         var entry = new TreeEntry(time, (long)sequence, slot);
         tree.Insert(entry, isLarge);
-        if (_head.Sequence == 0 || entry.IsBefore(_head)) MoveHead(timers, entry);
+        if (_head.Sequence == 0 || entry.IsBefore(_head))
+            MoveHead(timers, entry);
     }
 
     public void Remove(Timers timers, long time, ulong sequence, long slot)
     {
         var entry = new TreeEntry(time, (long)sequence, slot);
         Primitives.Invariant.That(tree.Remove(entry), "a scheduled job is in its due tree");
-        if (entry != _head) return;
+        if (entry != _head)
+            return;
         tree.TryFirst(out TreeEntry next);
         MoveHead(timers, next);
     }
@@ -41,8 +43,10 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     private void MoveHead(Timers timers, in TreeEntry head)
     {
         long value = ((long)queue.Value << 1) | (isRetry ? 1L : 0L);
-        if (_head.Sequence != 0) timers.Remove(TimerKind.Due, _head.Time, (ulong)_head.Sequence, value);
+        if (_head.Sequence != 0)
+            timers.Remove(TimerKind.Due, _head.Time, (ulong)_head.Sequence, value);
         _head = head;
-        if (head.Sequence != 0) timers.Insert(TimerKind.Due, head.Time, (ulong)head.Sequence, value);
+        if (head.Sequence != 0)
+            timers.Insert(TimerKind.Due, head.Time, (ulong)head.Sequence, value);
     }
 }

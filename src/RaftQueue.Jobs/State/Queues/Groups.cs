@@ -15,18 +15,25 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    private readonly OrderedTree _holders = new(pages, queue, headerOffset);                          // (group, the job's sequence)
+    private readonly OrderedTree _holders = new(pages, queue, headerOffset); // (group, the job's sequence)
     private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize); // (group, turn)
 
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
     public bool HasCapacity(long group, int concurrency) =>
-        _holders.CountBetween(new TreeEntry(group, 0, 0), new TreeEntry(group, TreeEntry.MaxSequence, TreeEntry.MaxValue), concurrency) < concurrency;
+        _holders.CountBetween(
+            new TreeEntry(group, 0, 0),
+            new TreeEntry(group, TreeEntry.MaxSequence, TreeEntry.MaxValue),
+            concurrency
+        ) < concurrency;
 
     public void AcquireSlot(long group, ulong sequence, long slot) =>
         Invariant.That(_holders.Insert(new TreeEntry(group, (long)sequence, slot)), "a job holds at most one slot of its group");
 
     public void ReleaseSlot(long group, ulong sequence, long slot) =>
-        Invariant.That(_holders.Remove(new TreeEntry(group, (long)sequence, slot)), "a job releases only a group slot that it holds");
+        Invariant.That(
+            _holders.Remove(new TreeEntry(group, (long)sequence, slot)),
+            "a job releases only a group slot that it holds"
+        );
 
     public void Wait(long group, long turn, long slot) =>
         Invariant.That(_waiting.Insert(new TreeEntry(group, turn, slot)), "turns in a group's wait list are unique");
@@ -35,7 +42,8 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
         Invariant.That(_waiting.Remove(new TreeEntry(group, turn, slot)), "a blocked job is in its group's wait list");
 
     /// <summary>Returns the record slot of the first job in the group's wait list, or 0 if the list is empty.</summary>
-    public long FirstWaiting(long group) => _waiting.TryNext(new TreeEntry(group, 0, 0), out TreeEntry first) && first.Time == group ? first.Value : 0;
+    public long FirstWaiting(long group) =>
+        _waiting.TryNext(new TreeEntry(group, 0, 0), out TreeEntry first) && first.Time == group ? first.Value : 0;
 
     /// <summary>
     /// Advances to the group's next job that holds a group slot or, if <paramref name="waits"/> is true, is waiting for one.

@@ -33,8 +33,10 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
     {
         long after = Add(limit, Field.Ready, jobs);
         long before = after - jobs;
-        if (before == 0) _values.Insert(EntryOf(limit, Field.NameBlob, (long)blobs.Write(name).Value));
-        else _ranking.Remove(new TreeEntry(0, TreeEntry.MaxSequence - before, limit));
+        if (before == 0)
+            _values.Insert(EntryOf(limit, Field.NameBlob, (long)blobs.Write(name).Value));
+        else
+            _ranking.Remove(new TreeEntry(0, TreeEntry.MaxSequence - before, limit));
         if (after > 0)
         {
             _ranking.Insert(new TreeEntry(0, TreeEntry.MaxSequence - after, limit));
@@ -62,7 +64,8 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
         new(limit, ((long)field << 32) | (value >>> 32), (uint)value);
 
     private long Get(long limit, Field field) =>
-        _values.TryNext(EntryOf(limit, field, 0), out TreeEntry entry) && entry.Time == limit
+        _values.TryNext(EntryOf(limit, field, 0), out TreeEntry entry)
+        && entry.Time == limit
         && entry.Sequence >> 32 == (long)field
             ? (entry.Sequence << 32) | entry.Value
             : 0;
@@ -71,8 +74,10 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
     {
         long before = Get(limit, field);
         Invariant.That(before + jobs >= 0, "a limit's job count is never negative");
-        if (before + jobs != 0) _values.Insert(EntryOf(limit, field, before + jobs));
-        if (before != 0) _values.Remove(EntryOf(limit, field, before));
+        if (before + jobs != 0)
+            _values.Insert(EntryOf(limit, field, before + jobs));
+        if (before != 0)
+            _values.Remove(EntryOf(limit, field, before));
         return before + jobs;
     }
 }

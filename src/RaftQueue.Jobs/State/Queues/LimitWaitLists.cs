@@ -24,10 +24,13 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     private const long HeadsWithSeveralLimits = 2;
 
     private readonly OrderedTree _waitLists = new(pages, queue, headerOffset); // (wait list, order, slot) for every job
+
     // (0, order, slot) for the head of each open wait list
     private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
+
     // (limit, order, slot) for the head of each held wait list
     private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
+
     // (partition, order, slot)
     private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize));
     private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
@@ -35,18 +38,34 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public LimitCounts Counts { get; } = new(pages, queue, headerOffset + CountsField);
 
     /// <summary>The limit of the queue's <c>defaults.limits</c> that holds the whole queue; 0 for none.</summary>
-    public long QueueHeldBy { get => _numbers.GetInt64(0); set => _numbers.SetInt64(0, value); }
+    public long QueueHeldBy
+    {
+        get => _numbers.GetInt64(0);
+        set => _numbers.SetInt64(0, value);
+    }
 
     /// <summary>The slot of the ready job that may claim permits (see <see cref="PermitReservations"/>); 0 for none.</summary>
-    public long Nominee { get => _numbers.GetInt64(8); set => _numbers.SetInt64(8, value); }
+    public long Nominee
+    {
+        get => _numbers.GetInt64(8);
+        set => _numbers.SetInt64(8, value);
+    }
 
     /// <summary>When a lease request last nominated a job, Unix ms.</summary>
-    public long NominatedAt { get => _numbers.GetInt64(16); set => _numbers.SetInt64(16, value); }
+    public long NominatedAt
+    {
+        get => _numbers.GetInt64(16);
+        set => _numbers.SetInt64(16, value);
+    }
 
     /// <summary>
     /// A job that needs fewer permits has overtaken the <see cref="Nominee"/>. This outlasts the nominee's claims.
     /// </summary>
-    public bool IsOvertaken { get => _numbers.GetInt64(24) != 0; set => _numbers.SetInt64(24, value ? 1 : 0); }
+    public bool IsOvertaken
+    {
+        get => _numbers.GetInt64(24) != 0;
+        set => _numbers.SetInt64(24, value ? 1 : 0);
+    }
 
     public bool AnyOpen => _open.Count > 0;
 
@@ -68,7 +87,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public void AddHead(in TreeEntry job, bool hasSeveralLimits)
     {
         _ordered.Insert(job with { Time = AllHeads });
-        if (hasSeveralLimits) _ordered.Insert(job with { Time = HeadsWithSeveralLimits });
+        if (hasSeveralLimits)
+            _ordered.Insert(job with { Time = HeadsWithSeveralLimits });
     }
 
     public void RemoveHead(in TreeEntry job)
@@ -81,7 +101,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public IEnumerable<long> Heads(bool withSeveralLimits)
     {
         var last = new TreeEntry(withSeveralLimits ? HeadsWithSeveralLimits : AllHeads, 0, 0);
-        for (; _ordered.TryNext(last, out TreeEntry next) && next.Time == last.Time; last = next) yield return next.Value;
+        for (; _ordered.TryNext(last, out TreeEntry next) && next.Time == last.Time; last = next)
+            yield return next.Value;
     }
 
     /// <summary>Finds the first job, across all wait lists, whose sort key is at least <paramref name="order"/>.</summary>
@@ -91,13 +112,18 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// <summary>Returns the numbers of the limits that hold wait lists.</summary>
     public IEnumerable<long> HoldingLimits()
     {
-        for (TreeEntry last = default; _held.TryNext(last, out TreeEntry row); last = row with { Sequence = TreeEntry.MaxSequence })
+        for (
+            TreeEntry last = default;
+            _held.TryNext(last, out TreeEntry row);
+            last = row with { Sequence = TreeEntry.MaxSequence }
+        )
         {
             yield return row.Time;
         }
     }
 
-    public bool TryFirst(long waitList, out TreeEntry first) => _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Time == waitList;
+    public bool TryFirst(long waitList, out TreeEntry first) =>
+        _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Time == waitList;
 
     /// <summary>Finds the next job, ordered by wait list, after an entry that need not exist any more.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waitLists.TryNext(after, out next);
@@ -115,5 +141,6 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// <summary>Finds the next job to deliver among the heads of the open wait lists. The entry's time is unused.</summary>
     public bool TryFirstOpen(out TreeEntry first) => _open.TryFirst(out first);
 
-    public bool TryFirstHeld(long limit, out TreeEntry first) => _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Time == limit;
+    public bool TryFirstHeld(long limit, out TreeEntry first) =>
+        _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Time == limit;
 }

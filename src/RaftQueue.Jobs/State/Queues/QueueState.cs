@@ -54,7 +54,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     /// <summary>Whether the queue can be removed: it has been used or deleted, and has no jobs or other state left.</summary>
     public bool IsRemovable =>
-        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false } && (Record.EnqueuedTotal > 0 || IsDeleted) && !HasJobs;
+        Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false }
+        && (Record.EnqueuedTotal > 0 || IsDeleted)
+        && !HasJobs;
 
     /// <summary>
     /// The queue's settings. They are parsed on first use, and again after they have been evicted from the cache.
@@ -86,8 +88,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     public long NextReady()
     {
         long next = 0;
-        if (Count(JobState.Ready) == 0) return next;
-        for (int priority = JobLimits.MaxPriority; priority >= 0 && next == 0; priority--) next = NextReady(priority);
+        if (Count(JobState.Ready) == 0)
+            return next;
+        for (int priority = JobLimits.MaxPriority; priority >= 0 && next == 0; priority--)
+            next = NextReady(priority);
         return next;
     }
 
@@ -99,27 +103,33 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled);
 
-    public long Unfinished => Count(JobState.Scheduled) + Count(JobState.Ready) + Count(JobState.Leased) + Count(JobState.Blocked);
+    public long Unfinished =>
+        Count(JobState.Scheduled) + Count(JobState.Ready) + Count(JobState.Leased) + Count(JobState.Blocked);
 
     private bool HasJobs => ((ReadOnlySpan<long>)Record.Counts).ContainsAnyExcept(0L);
 
     /// <summary>Finds the first job after a position in the tree of a stage.</summary>
-    public bool TryNext(OperationStage stage, in TreeEntry after, out TreeEntry next) => stage switch
-    {
-        OperationStage.Scheduled => Scheduled.Entries.TryNext(after, out next),
-        OperationStage.Retries => Retries.Entries.TryNext(after, out next),
-        OperationStage.Returned => Returned.TryNext(after, out next),
-        OperationStage.Limited => Limited.TryNext(after, out next),
-        _ => Groups.TryNext(after, out next),
-    };
+    public bool TryNext(OperationStage stage, in TreeEntry after, out TreeEntry next) =>
+        stage switch
+        {
+            OperationStage.Scheduled => Scheduled.Entries.TryNext(after, out next),
+            OperationStage.Retries => Retries.Entries.TryNext(after, out next),
+            OperationStage.Returned => Returned.TryNext(after, out next),
+            OperationStage.Limited => Limited.TryNext(after, out next),
+            _ => Groups.TryNext(after, out next),
+        };
 
     /// <summary>Returns the list of a stage that has no tree.</summary>
     public ref JobList ListOf(OperationStage stage)
     {
-        if (stage == OperationStage.Dead) return ref Record.Dead;
-        if (stage == OperationStage.Finished) return ref Record.Finished;
-        if (stage == OperationStage.Leased) return ref Record.Leased;
-        if (stage == OperationStage.Dependent) return ref Record.Dependent;
+        if (stage == OperationStage.Dead)
+            return ref Record.Dead;
+        if (stage == OperationStage.Finished)
+            return ref Record.Finished;
+        if (stage == OperationStage.Leased)
+            return ref Record.Leased;
+        if (stage == OperationStage.Dependent)
+            return ref Record.Dependent;
         return ref Ready(stage - OperationStage.Ready);
     }
 
@@ -151,8 +161,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     public void Load()
     {
-        if (IsLoaded) return;
-        using (PageHandle handle = pages.Pin(Page, PageIntent.Read)) Record = MemoryMarshal.Read<QueueRecord>(handle.Read[RecordField..]);
+        if (IsLoaded)
+            return;
+        using (PageHandle handle = pages.Pin(Page, PageIntent.Read))
+            Record = MemoryMarshal.Read<QueueRecord>(handle.Read[RecordField..]);
         Scheduled.Load();
         Retries.Load();
         Returned.Load();

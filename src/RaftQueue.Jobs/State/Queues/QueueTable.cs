@@ -53,8 +53,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
             byte[] name = record.Bytes.Slice(NameField, record.Bytes[LengthField]).ToArray();
             uint page = record.Bytes.GetUInt32(0);
             QueueState queue = Index(new PageNumber(page & ~WaitsWhenFullBit), name, slot);
-            if (!queue.IsDeleted) _sorted.Add(queue);
-            if (page >= WaitsWhenFullBit) SetWaitsWhenFull(name, true);
+            if (!queue.IsDeleted)
+                _sorted.Add(queue);
+            if (page >= WaitsWhenFullBit)
+                SetWaitsWhenFull(name, true);
         }
 
         _sorted.Sort((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name));
@@ -66,14 +68,16 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>
     /// Returns whether the queue is configured to let enqueues wait when it is full. Safe to call from any thread.
     /// </summary>
-    public bool WaitsWhenFull(ReadOnlySpan<byte> name) => _waitingWhenFull?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name) == true;
+    public bool WaitsWhenFull(ReadOnlySpan<byte> name) =>
+        _waitingWhenFull?.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(name) == true;
 
     public QueueState At(uint page) => Loaded(_byPage[page]);
 
     /// <summary>The queue in a slot of the directory, deleted or not; null if the slot is free.</summary>
     public QueueState? InDirectorySlot(long slot)
     {
-        if (!directory.TryPin(slot, PageIntent.Read, out RecordHandle record)) return null;
+        if (!directory.TryPin(slot, PageIntent.Read, out RecordHandle record))
+            return null;
         uint page = record.Bytes.GetUInt32(0) & ~WaitsWhenFullBit;
         record.Dispose();
         return At(page);
@@ -105,7 +109,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// </summary>
     public void MarkDeleted(QueueState queue)
     {
-        using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write)) record.Bytes[LengthField..].Clear();
+        using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write))
+            record.Bytes[LengthField..].Clear();
         RemoveName(queue);
         queue.ClearName();
         MarkDirty(queue);
@@ -113,7 +118,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
 
     public void MarkDirty(QueueState queue)
     {
-        if (queue.Dirty) return;
+        if (queue.Dirty)
+            return;
         queue.Dirty = true;
         _dirty.Add(queue);
     }
@@ -134,7 +140,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     {
         for (int i = _dirty.Count - 1; i >= 0; i--)
         {
-            if (!isRemovable(_dirty[i])) continue;
+            if (!isRemovable(_dirty[i]))
+                continue;
             Remove(_dirty[i]);
             _dirty.RemoveAt(i);
         }
@@ -158,12 +165,14 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// </summary>
     public void SetSettings(QueueState queue, ReadOnlySpan<byte> map)
     {
-        if (!queue.Record.Settings.IsNone) blobs.Free(queue.Record.Settings);
+        if (!queue.Record.Settings.IsNone)
+            blobs.Free(queue.Record.Settings);
         queue.Record.Settings = map.IsEmpty || map.SequenceEqual(EmptyMap) ? BlobRef.None : blobs.Write(map);
         queue.EvictSettings();
         MarkDirty(queue);
         bool waitsWhenFull = queue.Settings.WaitsWhenFull;
-        if (waitsWhenFull == WaitsWhenFull(queue.Name)) return;
+        if (waitsWhenFull == WaitsWhenFull(queue.Name))
+            return;
         using (RecordHandle record = directory.Pin(queue.DirectorySlot, PageIntent.Write))
             record.Bytes.SetUInt32(0, queue.Page.Value | (waitsWhenFull ? WaitsWhenFullBit : 0));
         SetWaitsWhenFull(queue.Name, waitsWhenFull);
@@ -172,7 +181,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// <summary>Returns the encoded settings map, or an empty array if nothing is set.</summary>
     public byte[] ReadSettings(QueueState queue)
     {
-        if (queue.Record.Settings.IsNone) return [];
+        if (queue.Record.Settings.IsNone)
+            return [];
         byte[] map = new byte[blobs.Length(queue.Record.Settings)];
         blobs.Read(queue.Record.Settings, map);
         return map;
@@ -186,8 +196,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         while (low < high)
         {
             int middle = (low + high) >>> 1;
-            if (name.SequenceCompareTo(_sorted[middle].Name) < 0) high = middle;
-            else low = middle + 1;
+            if (name.SequenceCompareTo(_sorted[middle].Name) < 0)
+                high = middle;
+            else
+                low = middle + 1;
         }
 
         return low;
@@ -198,7 +210,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// </summary>
     public QueueSettings ParseSettings(QueueState queue)
     {
-        if (queue.Record.Settings.IsNone) return QueueSettings.None;
+        if (queue.Record.Settings.IsNone)
+            return QueueSettings.None;
         byte[] map = ReadSettings(queue);
         Invariant.That(QueueSettings.TryParse(map, out QueueSettings settings), "stored queue settings can be parsed");
         _parsed.Enqueue((queue, settings.MemoryBytes));
@@ -209,8 +222,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private void SetWaitsWhenFull(byte[] name, bool waitsWhenFull)
     {
         HashSet<byte[]> names = new(_waitingWhenFull ?? [], new NameComparer());
-        if (waitsWhenFull) names.Add(name);
-        else names.Remove(name);
+        if (waitsWhenFull)
+            names.Add(name);
+        else
+            names.Remove(name);
         _waitingWhenFull = names.Count > 0 ? names : null;
     }
 
@@ -223,7 +238,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private QueueState Index(PageNumber page, byte[] name, long directorySlot)
     {
         var queue = new QueueState(this, pages, page, name) { DirectorySlot = directorySlot };
-        if (!queue.IsDeleted) _byName.Add(name, queue);
+        if (!queue.IsDeleted)
+            _byName.Add(name, queue);
         _byPage.Add(page.Value, queue);
         CountBytes(BytesPerQueue + name.Length);
         return queue;
@@ -235,7 +251,8 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     {
         Invariant.That(queue.Record.Settings.IsNone, "a queue with settings is never removed");
         directory.Free(queue.DirectorySlot);
-        if (!queue.IsDeleted) RemoveName(queue);
+        if (!queue.IsDeleted)
+            RemoveName(queue);
         _byPage.Remove(queue.Page.Value);
         CountBytes(-BytesPerQueue);
         pages.Free(queue.Page);

@@ -35,7 +35,8 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
     /// <summary>Returns the slot of the first job of this priority, or 0 if there is none.</summary>
     public long First(int priority)
     {
-        if (Count == 0) return 0;
+        if (Count == 0)
+            return 0;
         long before = TimeOf(priority, dueAt: 0);
         bool isFound = _tree.TryNext(new TreeEntry(before, 0, 0), out TreeEntry first) && first.Time <= before + LatestDue;
         return isFound ? first.Value : 0;
@@ -44,7 +45,9 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
     /// <summary>Finds the next job in delivery order after an entry that need not exist any more.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _tree.TryNext(after, out next);
 
-    private static TreeEntry EntryOf(in JobRecord job, long slot) => new(TimeOf(job.Priority, job.RunAt), (long)job.Sequence, slot);
+    private static TreeEntry EntryOf(in JobRecord job, long slot) =>
+        new(TimeOf(job.Priority, job.RunAt), (long)job.Sequence, slot);
 
-    private static long TimeOf(int priority, long dueAt) => ((long)(JobLimits.MaxPriority - priority) << DueBits) | Math.Min(dueAt, LatestDue);
+    private static long TimeOf(int priority, long dueAt) =>
+        ((long)(JobLimits.MaxPriority - priority) << DueBits) | Math.Min(dueAt, LatestDue);
 }

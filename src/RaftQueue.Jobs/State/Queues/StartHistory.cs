@@ -34,7 +34,8 @@ internal struct StartHistory
         long length = (span + bucketsPerSpan - 1) / bucketsPerSpan;
         if (_count == 0 || _buckets[_count - 1].LastMs / length != nowMs / length)
         {
-            if (_count == MaxBuckets) MergeTwoBuckets(nowMs, span, length);
+            if (_count == MaxBuckets)
+                MergeTwoBuckets(nowMs, span, length);
             _buckets[_count++] = default;
         }
 
@@ -46,7 +47,8 @@ internal struct StartHistory
     public readonly long Since(long fromMs)
     {
         long starts = 0;
-        for (int i = _count - 1; i >= 0 && _buckets[i].LastMs >= fromMs; i--) starts += _buckets[i].Starts;
+        for (int i = _count - 1; i >= 0 && _buckets[i].LastMs >= fromMs; i--)
+            starts += _buckets[i].Starts;
         return starts;
     }
 
@@ -57,7 +59,8 @@ internal struct StartHistory
     public readonly long FewerFrom(long starts, long spanMs)
     {
         int i = _count;
-        while (i > 0 && starts > 0) starts -= _buckets[--i].Starts;
+        while (i > 0 && starts > 0)
+            starts -= _buckets[--i].Starts;
         return starts > 0 ? 0 : _buckets[i].LastMs + spanMs + 1;
     }
 
@@ -72,9 +75,11 @@ internal struct StartHistory
         for (int i = 1; i < _count; i++)
         {
             long distance = _buckets[i].LastMs - _buckets[i - 1].LastMs;
-            if (distance > length && _buckets[i].LastMs >= nowMs - spanMs) continue;
+            if (distance > length && _buckets[i].LastMs >= nowMs - spanMs)
+                continue;
             long ratio = distance * 1_024 / (nowMs - _buckets[i - 1].LastMs);
-            if (ratio < minRatio) (merged, minRatio) = (i, ratio);
+            if (ratio < minRatio)
+                (merged, minRatio) = (i, ratio);
         }
 
         _buckets[merged].Starts += _buckets[merged - 1].Starts;

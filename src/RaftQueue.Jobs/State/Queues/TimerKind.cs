@@ -11,7 +11,9 @@ internal enum TimerKind
     /// <summary>A job was not leased in time. Value: the job's slot.</summary>
     Expiry = 2,
 
-    /// <summary>The first job of a queue's <see cref="DueTree"/>. Value: the queue's page, doubled, plus one for retries.</summary>
+    /// <summary>
+    /// The first job of a queue's <see cref="DueTree"/>. Value: the queue's page, doubled, plus one for retries.
+    /// </summary>
     Due = 3,
 
     /// <summary>The window of a unique key ends. Value: the holder's slot.</summary>

@@ -43,13 +43,15 @@ internal sealed class Timers(OrderedTree tree)
     {
         _pendingInserts.Add(Entry(kind, time, sequence, value));
         _earliestPendingInsert = Math.Min(_earliestPendingInsert, time);
-        if (kind == TimerKind.Message) MessageCount++;
+        if (kind == TimerKind.Message)
+            MessageCount++;
     }
 
     public void Remove(TimerKind kind, long time, ulong sequence, long value)
     {
         _pendingRemovals.Add(Entry(kind, time, sequence, value));
-        if (kind == TimerKind.Message) MessageCount--;
+        if (kind == TimerKind.Message)
+            MessageCount--;
     }
 
     /// <summary>Removes a timer by its tree entry.</summary>
@@ -58,7 +60,8 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>Applies the pending changes to the tree. Must be called before a log entry ends.</summary>
     public void Flush()
     {
-        if (_pendingInserts.Count == 0 && _pendingRemovals.Count == 0) return;
+        if (_pendingInserts.Count == 0 && _pendingRemovals.Count == 0)
+            return;
         Sort(_pendingInserts);
         Sort(_pendingRemovals);
         CancelOutPairs();
@@ -73,8 +76,14 @@ internal sealed class Timers(OrderedTree tree)
     {
         for (int i = 1; i < entries.Count; i++)
         {
-            if (!entries[i].IsBefore(entries[i - 1])) continue;
-            entries.Sort(static (one, other) => one.IsBefore(other) ? -1 : other.IsBefore(one) ? 1 : 0);
+            if (!entries[i].IsBefore(entries[i - 1]))
+                continue;
+            entries.Sort(
+                static (one, other) =>
+                    one.IsBefore(other) ? -1
+                    : other.IsBefore(one) ? 1
+                    : 0
+            );
             return;
         }
     }
@@ -103,7 +112,8 @@ internal sealed class Timers(OrderedTree tree)
             }
         }
 
-        if (common == 0) return;
+        if (common == 0)
+            return;
         _pendingInserts.RemoveRange(insert - common, common);
         _pendingRemovals.RemoveRange(removal - common, common);
     }
@@ -111,7 +121,8 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>Initializes <see cref="MessageCount"/> after the state has been opened.</summary>
     public void CountMessages()
     {
-        for (TreeEntry last = default; TryNextMessage(ref last);) MessageCount++;
+        for (TreeEntry last = default; TryNextMessage(ref last); )
+            MessageCount++;
     }
 
     /// <summary>Advances to the timer of the next message in the outbox; from the default, to the first.</summary>
@@ -132,8 +143,10 @@ internal sealed class Timers(OrderedTree tree)
     {
         kind = TimerKind.None;
         // Usually no timer is due, in which case the pending changes need not be flushed.
-        if (_earliestPendingInsert > now && !(tree.TryFirst(out entry) && entry.Time <= now)) return false;
-        if (!(Tree.TryFirst(out entry) && entry.Time <= now)) return false;
+        if (_earliestPendingInsert > now && !(tree.TryFirst(out entry) && entry.Time <= now))
+            return false;
+        if (!(Tree.TryFirst(out entry) && entry.Time <= now))
+            return false;
         kind = KindOf(entry);
         return true;
     }

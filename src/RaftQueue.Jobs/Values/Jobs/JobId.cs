@@ -45,7 +45,8 @@ public readonly record struct JobId(ulong Sequence, ShardId Shard, long Slot)
         id = new JobId(
             (ulong)(packed >> SequenceShift),
             new ShardId((ushort)(packed >> ShardShift)),
-            (long)(ulong)(packed & (UInt128)(ulong)MaxSlot));
+            (long)(ulong)(packed & (UInt128)(ulong)MaxSlot)
+        );
         return true;
     }
 

@@ -10,14 +10,15 @@ public static class JobStates
     public static bool IsFinished(this JobState state) => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
     /// <summary>Returns the state's name in the HTTP API.</summary>
-    public static string Text(this JobState state) => state switch
-    {
-        JobState.Scheduled => "scheduled",
-        JobState.Ready => "ready",
-        JobState.Leased => "leased",
-        JobState.Succeeded => "succeeded",
-        JobState.Dead => "dead",
-        JobState.Cancelled => "cancelled",
-        _ => "blocked",
-    };
+    public static string Text(this JobState state) =>
+        state switch
+        {
+            JobState.Scheduled => "scheduled",
+            JobState.Ready => "ready",
+            JobState.Leased => "leased",
+            JobState.Succeeded => "succeeded",
+            JobState.Dead => "dead",
+            JobState.Cancelled => "cancelled",
+            _ => "blocked",
+        };
 }

@@ -17,20 +17,29 @@ public static class JobReplies
     /// </summary>
     public static bool TryWriteJob(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, JobFields? fields = null)
     {
-        if (!JobView.TryRead(ref body, out JobView job)) return false;
+        if (!JobView.TryRead(ref body, out JobView job))
+            return false;
         reply.BeginObject();
         bool isComplete = TryWriteMembers(reply, shard, ref job, fields);
-        if (Wants(fields, JsonNames.Lease)) WriteLease(reply, job);
+        if (Wants(fields, JsonNames.Lease))
+            WriteLease(reply, job);
         reply.EndObject();
         return isComplete;
     }
 
     /// <summary>Writes the response to a single enqueue and returns the job's id in <paramref name="id"/>.</summary>
-    public static bool TryWriteSingle(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out JobId id, out bool created)
+    public static bool TryWriteSingle(
+        ReplyWriter reply,
+        ShardId shard,
+        scoped ref MessagePackReader body,
+        out JobId id,
+        out bool created
+    )
     {
         id = default;
         created = false;
-        if (!SingleEnqueueView.TryRead(ref body, out SingleEnqueueView view)) return false;
+        if (!SingleEnqueueView.TryRead(ref body, out SingleEnqueueView view))
+            return false;
         id = new JobId(view.Job.Sequence, shard, view.Job.Slot);
         created = view.Created;
         reply.BeginObject();
@@ -45,12 +54,14 @@ public static class JobReplies
     public static bool TryWriteBatch(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out bool anyCreated)
     {
         anyCreated = false;
-        if (!body.TryReadArrayHeader(out int count)) return false;
+        if (!body.TryReadArrayHeader(out int count))
+            return false;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
         for (int i = 0; i < count; i++)
         {
-            if (!EnqueueRow.TryRead(ref body, out EnqueueRow row)) return false;
+            if (!EnqueueRow.TryRead(ref body, out EnqueueRow row))
+                return false;
             anyCreated |= row.Created;
             reply.BeginObject();
             WriteId(reply, new JobId(row.Sequence, shard, row.Slot));
@@ -68,13 +79,16 @@ public static class JobReplies
     /// <summary>Writes the <c>jobs</c> member of the response to a lease request that was granted jobs.</summary>
     public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
     {
-        if (!body.TryReadArrayHeader(out int count)) return false;
+        if (!body.TryReadArrayHeader(out int count))
+            return false;
         reply.BeginArray("jobs"u8);
         for (int i = 0; i < count; i++)
         {
-            if (!GrantView.TryRead(ref body, out GrantView grant)) return false;
+            if (!GrantView.TryRead(ref body, out GrantView grant))
+                return false;
             reply.BeginObject();
-            if (!TryWriteMembers(reply, shard, ref grant.Job, fields: null)) return false;
+            if (!TryWriteMembers(reply, shard, ref grant.Job, fields: null))
+                return false;
             WriteGrant(reply, shard, grant);
             reply.EndObject();
         }
@@ -94,10 +108,12 @@ public static class JobReplies
 
     private static void WriteDuplicate(ReplyWriter reply, bool duplicate, bool? replaced)
     {
-        if (!duplicate) return;
+        if (!duplicate)
+            return;
         reply.Name(JsonNames.Duplicate);
         reply.Value(true);
-        if (replaced is not { } done) return;
+        if (replaced is not { } done)
+            return;
         reply.Name(JsonNames.Replaced);
         reply.Value(done);
     }
@@ -119,7 +135,8 @@ public static class JobReplies
 
     private static void WriteLease(ReplyWriter reply, scoped in JobView job)
     {
-        if (!job.HasLease) return;
+        if (!job.HasLease)
+            return;
         reply.Name(JsonNames.Lease);
         reply.BeginObject();
         Text(reply, JsonNames.Worker, job.LeaseWorker);
@@ -132,15 +149,32 @@ public static class JobReplies
     private static bool Wants(JobFields? fields, JsonName name) => fields is null || fields.Has(name);
 
     /// <summary>Writes all members except <c>lease</c>, restricted to <paramref name="fields"/> if that is given.</summary>
-    private static bool TryWriteMembers(ReplyWriter reply, ShardId shard, scoped ref JobView job, JobFields? fields, bool withContent = true)
+    private static bool TryWriteMembers(
+        ReplyWriter reply,
+        ShardId shard,
+        scoped ref JobView job,
+        JobFields? fields,
+        bool withContent = true
+    )
     {
         WriteId(reply, new JobId(job.Sequence, shard, job.Slot));
         Text(reply, JsonNames.Queue, job.Queue, fields);
         byte[]? attributes = StoredMessageAttributes.Extract(ref job);
-        if (!TryWriteContent(reply, job.Content, fields, withContent, attributes is null ? default : StoredMessageAttributes.HeaderUtf8)) return false;
+        if (
+            !TryWriteContent(
+                reply,
+                job.Content,
+                fields,
+                withContent,
+                attributes is null ? default : StoredMessageAttributes.HeaderUtf8
+            )
+        )
+            return false;
         Json(reply, JsonNames.Attributes, attributes, fields);
-        if (TryName(reply, JsonNames.State, fields)) reply.Value(JsonNames.Of(job.State));
-        if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields)) reply.Value(job.Reason.Text());
+        if (TryName(reply, JsonNames.State, fields))
+            reply.Value(JsonNames.Of(job.State));
+        if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields))
+            reply.Value(job.Reason.Text());
         Text(reply, JsonNames.Limit, job.HeldBackBy, fields);
         Number(reply, JsonNames.Priority, job.Priority, fields);
         Number(reply, JsonNames.Attempt, job.Attempt, fields);
@@ -149,22 +183,36 @@ public static class JobReplies
         Number(reply, JsonNames.Version, job.Version, fields);
         Time(reply, JsonNames.CreatedAt, job.CreatedAtMs, fields);
         Time(reply, JsonNames.RunAt, job.RunAtMs, fields);
-        if (job.StartedAtMs is { } started) Time(reply, JsonNames.StartedAt, started, fields);
-        if (job.FinishedAtMs is { } finished) Time(reply, JsonNames.FinishedAt, finished, fields);
+        if (job.StartedAtMs is { } started)
+            Time(reply, JsonNames.StartedAt, started, fields);
+        if (job.FinishedAtMs is { } finished)
+            Time(reply, JsonNames.FinishedAt, finished, fields);
         Text(reply, JsonNames.Schedule, job.Schedule, fields);
-        if (job.ScheduledForMs is { } scheduledFor) Time(reply, JsonNames.ScheduledFor, scheduledFor, fields);
-        if (Wants(fields, JsonNames.Origin)) Reference(reply, JsonNames.Origin, job.Origin);
-        if (Wants(fields, JsonNames.MovedTo)) Reference(reply, JsonNames.MovedTo, job.MovedTo);
+        if (job.ScheduledForMs is { } scheduledFor)
+            Time(reply, JsonNames.ScheduledFor, scheduledFor, fields);
+        if (Wants(fields, JsonNames.Origin))
+            Reference(reply, JsonNames.Origin, job.Origin);
+        if (Wants(fields, JsonNames.MovedTo))
+            Reference(reply, JsonNames.MovedTo, job.MovedTo);
         Text(reply, JsonNames.Group, job.Group, fields);
         Text(reply, JsonNames.UniqueKey, job.UniqueKey, fields);
-        if (withContent) WritePayload(reply, job, fields);
+        if (withContent)
+            WritePayload(reply, job, fields);
         Json(reply, JsonNames.Result, job.Result, fields);
         Json(reply, JsonNames.Progress, job.Progress, fields);
         Text(reply, JsonNames.Error, job.Error, fields);
-        if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields)) reply.Value(true);
-        if (Wants(fields, JsonNames.Attempts) && !TryWriteAttempts(reply, job)) return false;
-        if (!job.Limits.IsEmpty && Wants(fields, JsonNames.Limits) && !TryWriteStrings(reply, JsonNames.Limits, job.Limits, isMap: false)) return false;
-        if (job.DependencyCount > 0 && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount)) return false;
+        if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields))
+            reply.Value(true);
+        if (Wants(fields, JsonNames.Attempts) && !TryWriteAttempts(reply, job))
+            return false;
+        if (
+            !job.Limits.IsEmpty
+            && Wants(fields, JsonNames.Limits)
+            && !TryWriteStrings(reply, JsonNames.Limits, job.Limits, isMap: false)
+        )
+            return false;
+        if (job.DependencyCount > 0 && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount))
+            return false;
         return TryWriteDependents(reply, shard, job);
     }
 
@@ -172,15 +220,26 @@ public static class JobReplies
     /// Writes string fields only if they are set, and lists and maps even if they are empty. A header that is shown as a separate
     /// field is omitted.
     /// </summary>
-    private static bool TryWriteContent(ReplyWriter reply, ReadOnlySpan<byte> content, JobFields? fields, bool withLists, ReadOnlySpan<byte> hiddenHeader)
+    private static bool TryWriteContent(
+        ReplyWriter reply,
+        ReadOnlySpan<byte> content,
+        JobFields? fields,
+        bool withLists,
+        ReadOnlySpan<byte> hiddenHeader
+    )
     {
         foreach (ContentField field in ContentField.All)
         {
             JsonName name = JsonNames.Of(field);
             bool isText = field.Kind == ContentKind.Text;
-            if (!Wants(fields, name) || (!isText && !withLists)) continue;
-            if (isText) Text(reply, name, JobContent.FindText(content, field), fields);
-            else if (!TryWriteStrings(reply, name, JobContent.Find(content, field), isMap: field.Kind == ContentKind.Map, hiddenHeader)) return false;
+            if (!Wants(fields, name) || (!isText && !withLists))
+                continue;
+            if (isText)
+                Text(reply, name, JobContent.FindText(content, field), fields);
+            else if (
+                !TryWriteStrings(reply, name, JobContent.Find(content, field), isMap: field.Kind == ContentKind.Map, hiddenHeader)
+            )
+                return false;
         }
 
         return true;
@@ -201,36 +260,52 @@ public static class JobReplies
         }
 
         // a large payload is omitted when a modified job is returned
-        if (job.PayloadKind != PayloadKind.None && !job.HasPayload) return;
+        if (job.PayloadKind != PayloadKind.None && !job.HasPayload)
+            return;
         ReadOnlySpan<byte> json = job.HasPayload ? job.Payload : "null"u8;
         Json(reply, JsonNames.Payload, json, fields);
-        if (fields?.Has(JsonNames.PayloadPreview) == true) Text(reply, JsonNames.PayloadPreview, TextRules.Truncate(json, JobFields.PreviewBytes));
+        if (fields?.Has(JsonNames.PayloadPreview) == true)
+            Text(reply, JsonNames.PayloadPreview, TextRules.Truncate(json, JobFields.PreviewBytes));
     }
 
-    private static bool TryWriteStrings(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> encoded, bool isMap, ReadOnlySpan<byte> hidden = default)
+    private static bool TryWriteStrings(
+        ReplyWriter reply,
+        JsonName name,
+        ReadOnlySpan<byte> encoded,
+        bool isMap,
+        ReadOnlySpan<byte> hidden = default
+    )
     {
         reply.Name(name);
-        if (isMap) reply.BeginObject();
-        else reply.BeginArray();
+        if (isMap)
+            reply.BeginObject();
+        else
+            reply.BeginArray();
         var reader = new MessagePackReader(encoded);
         int count = 0;
-        if (!encoded.IsEmpty && !(isMap ? reader.TryReadMapHeader(out count) : reader.TryReadArrayHeader(out count))) return false;
+        if (!encoded.IsEmpty && !(isMap ? reader.TryReadMapHeader(out count) : reader.TryReadArrayHeader(out count)))
+            return false;
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadString(out ReadOnlySpan<byte> text)) return false;
+            if (!reader.TryReadString(out ReadOnlySpan<byte> text))
+                return false;
             if (isMap)
             {
                 ReadOnlySpan<byte> key = text;
-                if (!reader.TryReadString(out text)) return false;
-                if (!hidden.IsEmpty && key.SequenceEqual(hidden)) continue;
+                if (!reader.TryReadString(out text))
+                    return false;
+                if (!hidden.IsEmpty && key.SequenceEqual(hidden))
+                    continue;
                 reply.Name(key);
             }
 
             reply.Value(text);
         }
 
-        if (isMap) reply.EndObject();
-        else reply.EndArray();
+        if (isMap)
+            reply.EndObject();
+        else
+            reply.EndArray();
         return true;
     }
 
@@ -241,7 +316,8 @@ public static class JobReplies
         MessagePackReader attempts = job.Attempts;
         for (int i = 0; i < job.AttemptCount; i++)
         {
-            if (!AttemptView.TryRead(ref attempts, out AttemptView attempt)) return false;
+            if (!AttemptView.TryRead(ref attempts, out AttemptView attempt))
+                return false;
             WriteAttempt(reply, attempt);
         }
 
@@ -249,14 +325,19 @@ public static class JobReplies
         return true;
     }
 
-    /// <summary>Writes a page from <see cref="JobStore.TryWriteDependencies"/> that begins at position <paramref name="first"/>.</summary>
+    /// <summary>
+    /// Writes a page from <see cref="JobStore.TryWriteDependencies"/> that begins at position <paramref name="first"/>.
+    /// </summary>
     public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first)
     {
         var reader = new MessagePackReader(page);
-        if (!(reader.TryReadArrayHeader(out _) & reader.TryReadInt32(out int total) & reader.TryReadArrayHeader(out int count))) return false;
+        if (!(reader.TryReadArrayHeader(out _) & reader.TryReadInt32(out int total) & reader.TryReadArrayHeader(out int count)))
+            return false;
         reply.BeginObject();
-        if (!TryWriteDependencies(reply, reader, count)) return false;
-        if (first + count < total) reply.Member("next"u8, (first + count).ToString(System.Globalization.CultureInfo.InvariantCulture));
+        if (!TryWriteDependencies(reply, reader, count))
+            return false;
+        if (first + count < total)
+            reply.Member("next"u8, (first + count).ToString(System.Globalization.CultureInfo.InvariantCulture));
         reply.EndObject();
         return true;
     }
@@ -267,7 +348,8 @@ public static class JobReplies
         reply.BeginArray();
         for (int i = 0; i < count; i++)
         {
-            if (!DependencyRow.TryRead(ref rows, out DependencyRow row)) return false;
+            if (!DependencyRow.TryRead(ref rows, out DependencyRow row))
+                return false;
             reply.BeginObject();
             WriteId(reply, row.Id);
             if (row.State is { } state)
@@ -298,14 +380,16 @@ public static class JobReplies
 
     private static bool TryWriteDependents(ReplyWriter reply, ShardId shard, scoped in JobView job)
     {
-        if (job.DependentCount == 0) return true;
+        if (job.DependentCount == 0)
+            return true;
         reply.Name(JsonNames.Dependents);
         reply.BeginArray();
         Span<byte> text = stackalloc byte[JobId.TextLength];
         MessagePackReader rows = job.Dependents;
         for (int i = 0; i < job.DependentCount; i++)
         {
-            if (!(rows.TryReadArrayHeader(out _) & rows.TryReadUInt64(out ulong sequence) & rows.TryReadInt64(out long slot))) return false;
+            if (!(rows.TryReadArrayHeader(out _) & rows.TryReadUInt64(out ulong sequence) & rows.TryReadInt64(out long slot)))
+                return false;
             new JobId(sequence, shard, slot).Format(text);
             reply.Value(text);
         }
@@ -320,7 +404,8 @@ public static class JobReplies
         Number(reply, JsonNames.Attempt, attempt.Attempt);
         Text(reply, JsonNames.Worker, attempt.Worker);
         Time(reply, JsonNames.StartedAt, attempt.StartedAtMs);
-        if (attempt.EndedAtMs is { } ended) Time(reply, JsonNames.EndedAt, ended);
+        if (attempt.EndedAtMs is { } ended)
+            Time(reply, JsonNames.EndedAt, ended);
         reply.Name(JsonNames.Outcome);
         reply.Value(JsonNames.Of(attempt.Outcome));
         Text(reply, JsonNames.Error, attempt.Error);
@@ -329,7 +414,8 @@ public static class JobReplies
 
     private static void Reference(ReplyWriter reply, JsonName name, scoped in JobReference job)
     {
-        if (job.IsNone) return;
+        if (job.IsNone)
+            return;
         reply.Name(name);
         reply.BeginObject();
         WriteId(reply, job.Id);
@@ -340,28 +426,33 @@ public static class JobReplies
     /// <summary>Writes a member's name and returns true if the member was requested. The caller then writes the value.</summary>
     private static bool TryName(ReplyWriter reply, JsonName name, JobFields? fields)
     {
-        if (!Wants(fields, name)) return false;
+        if (!Wants(fields, name))
+            return false;
         reply.Name(name);
         return true;
     }
 
     private static void Text(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> text, JobFields? fields = null)
     {
-        if (!text.IsEmpty && TryName(reply, name, fields)) reply.Value(text);
+        if (!text.IsEmpty && TryName(reply, name, fields))
+            reply.Value(text);
     }
 
     private static void Json(ReplyWriter reply, JsonName name, ReadOnlySpan<byte> json, JobFields? fields)
     {
-        if (!json.IsEmpty && TryName(reply, name, fields)) reply.JsonText(json);
+        if (!json.IsEmpty && TryName(reply, name, fields))
+            reply.JsonText(json);
     }
 
     private static void Number(ReplyWriter reply, JsonName name, long number, JobFields? fields = null)
     {
-        if (TryName(reply, name, fields)) reply.Value(number);
+        if (TryName(reply, name, fields))
+            reply.Value(number);
     }
 
     private static void Time(ReplyWriter reply, JsonName name, long unixMs, JobFields? fields = null)
     {
-        if (TryName(reply, name, fields)) reply.Time(unixMs);
+        if (TryName(reply, name, fields))
+            reply.Time(unixMs);
     }
 }

@@ -56,9 +56,14 @@ internal static class JsonNames
     public static readonly JsonName Worker = new("worker");
 
     private static readonly JsonName[] ContentFields = [.. ContentField.All.Select(field => new JsonName(field.Name))];
-    private static readonly JsonName[] States = [.. Enumerable.Range(0, JobStates.Count).Select(i => new JsonName(((JobState)i).Text()))];
+    private static readonly JsonName[] States =
+    [
+        .. Enumerable.Range(0, JobStates.Count).Select(i => new JsonName(((JobState)i).Text())),
+    ];
     private static readonly JsonName[] Outcomes =
-        [.. Enumerable.Range(0, (int)AttemptOutcome.Cancelled + 1).Select(i => new JsonName(((AttemptOutcome)i).Text()))];
+    [
+        .. Enumerable.Range(0, (int)AttemptOutcome.Cancelled + 1).Select(i => new JsonName(((AttemptOutcome)i).Text())),
+    ];
 
     public static JsonName Of(ContentField field) => ContentFields[field.Number];
 

@@ -9,10 +9,12 @@ internal static class LimitReplies
     /// <param name="body">A <see cref="LimitView"/> that counts the jobs of all shards.</param>
     public static bool TryWrite(ReplyWriter reply, scoped ref MessagePackReader body)
     {
-        if (!LimitView.TryRead(ref body, out LimitView view)) return false;
+        if (!LimitView.TryRead(ref body, out LimitView view))
+            return false;
         reply.BeginObject();
         reply.Member("name"u8, view.Name);
-        if (view.Limit.Concurrency is { } concurrency) reply.Member("concurrency"u8, concurrency);
+        if (view.Limit.Concurrency is { } concurrency)
+            reply.Member("concurrency"u8, concurrency);
         if (view.Limit.Rate is { } rate)
         {
             reply.BeginObject("rate"u8);
@@ -23,7 +25,8 @@ internal static class LimitReplies
         }
 
         reply.Member("scope"u8, view.Limit.IsClusterWide ? "cluster" : "shard");
-        if (!view.Name.EndsWith("*"u8)) reply.Member("running"u8, view.Running);
+        if (!view.Name.EndsWith("*"u8))
+            reply.Member("running"u8, view.Running);
         reply.EndObject();
         return true;
     }

@@ -9,71 +9,124 @@ namespace RaftQueue.Server.Contracts;
 /// </summary>
 internal static class Outcomes
 {
-    public static Problem Unknown { get; } = new(
-        ProblemCode.OutcomeUnknown,
-        "The request may or may not take effect. Retry it with the same Idempotency-Key, or check its effect before retrying.");
+    public static Problem Unknown { get; } =
+        new(
+            ProblemCode.OutcomeUnknown,
+            "The request may or may not take effect. Retry it with the same Idempotency-Key, or check its effect before retrying."
+        );
 
     /// <summary>Returns the problem for an outcome without a result, or null if the command was applied.</summary>
-    public static Problem? Undecided(in CommandOutcome outcome) => outcome.Kind switch
-    {
-        OutcomeKind.Applied => null,
-        OutcomeKind.NotApplied => NotApplied(outcome.Reason),
-        _ => Unknown,
-    };
+    public static Problem? Undecided(in CommandOutcome outcome) =>
+        outcome.Kind switch
+        {
+            OutcomeKind.Applied => null,
+            OutcomeKind.NotApplied => NotApplied(outcome.Reason),
+            _ => Unknown,
+        };
 
     /// <summary>
     /// Returns the problem for an undecided read: no leader confirmed it in time, or this node did not catch up in time.
     /// </summary>
-    public static Problem Undecided(in ReadOutcome read) => read.LacksState ? WithoutState
+    public static Problem Undecided(in ReadOutcome read) =>
+        read.LacksState ? WithoutState
         : read.IsBehind ? Busy("This node is far behind the others. Try another node, or read with ?consistency=stale.")
         : NoLeader("No leader was found in time. Try again, or read with ?consistency=stale.");
 
-    public static Problem WithoutState => Busy("This node has no state yet, or is recovering its state from the other nodes. Try another node.");
+    public static Problem WithoutState =>
+        Busy("This node has no state yet, or is recovering its state from the other nodes. Try another node.");
 
-    public static Problem NotApplied(NotAppliedReason reason) => reason switch
-    {
-        NotAppliedReason.NoLeader => NoLeader("No leader was found in time; nothing was applied. Try again."),
-        NotAppliedReason.DiskFull => Busy("The disk is full. New work is rejected until space is available; existing jobs can be finished while reserved space remains."),
-        NotAppliedReason.CannotAnswer => Busy("This node is fetching its state from the other nodes, or its disk is full or stalled; nothing was applied. Try another node."),
-        NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
-        NotAppliedReason.Removed => new Problem(ProblemCode.Removed, "This node was removed from the cluster. Try another node."),
-        NotAppliedReason.TooLarge => new Problem(ProblemCode.PayloadTooLarge, "The request exceeds the maximum size of a log entry. Split it into smaller requests."),
-        _ => Busy("Too many requests are in flight; nothing was applied. Retry shortly."),
-    };
+    public static Problem NotApplied(NotAppliedReason reason) =>
+        reason switch
+        {
+            NotAppliedReason.NoLeader => NoLeader("No leader was found in time; nothing was applied. Try again."),
+            NotAppliedReason.DiskFull => Busy(
+                "The disk is full. New work is rejected until space is available; "
+                    + "existing jobs can be finished while reserved space remains."
+            ),
+            NotAppliedReason.CannotAnswer => Busy(
+                "This node is fetching its state from the other nodes, or its disk is full or stalled; "
+                    + "nothing was applied. Try another node."
+            ),
+            NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
+            NotAppliedReason.Removed => new Problem(
+                ProblemCode.Removed,
+                "This node was removed from the cluster. Try another node."
+            ),
+            NotAppliedReason.TooLarge => new Problem(
+                ProblemCode.PayloadTooLarge,
+                "The request exceeds the maximum size of a log entry. Split it into smaller requests."
+            ),
+            _ => Busy("Too many requests are in flight; nothing was applied. Retry shortly."),
+        };
 
     /// <summary>
     /// Returns the problem for a result code that rejects a command, or null for <see cref="ResultCode.Ok"/> and
     /// <see cref="ResultCode.Empty"/>.
     /// </summary>
-    public static Problem? Refused(ResultCode code) => code switch
-    {
-        ResultCode.Ok or ResultCode.Empty => null,
-        ResultCode.DuplicateRequest => Unknown,
-        ResultCode.InvalidCommand => Problem.Invalid("The cluster rejected the request as invalid; nothing was applied."),
-        ResultCode.UniqueConflict => new Problem(ProblemCode.UniqueConflict, "The unique key is held by another job."),
-        ResultCode.IdempotencyConflict => new Problem(
-            ProblemCode.IdempotencyConflict, "This Idempotency-Key was already used with a different body. Use a new key for a new request."),
-        ResultCode.JobNotFound => new Problem(ProblemCode.JobNotFound, "No job with this id exists, or it is no longer retained."),
-        ResultCode.QueueNotFound => new Problem(ProblemCode.QueueNotFound, "No queue with this name exists."),
-        ResultCode.WrongState => new Problem(ProblemCode.WrongState, "The job's current state does not allow this operation."),
-        ResultCode.VersionMismatch => new Problem(ProblemCode.VersionMismatch, "The job has changed. Read it again before retrying."),
-        ResultCode.QueueFull => new Problem(ProblemCode.QueueFull, "The queue has reached its maximum number of jobs."),
-        ResultCode.BatchTooLarge => new Problem(ProblemCode.QueueFull, "The batch has more jobs than the queue's maxJobs setting allows. Split it into smaller batches.") { IsFinal = true },
-        ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "The maximum number of queues has been reached."),
-        ResultCode.IdempotencyFull => Busy("The maximum number of stored idempotency keys has been reached; nothing was applied."),
-        ResultCode.StateFull => Busy("The cluster has reached its capacity. New work is rejected until jobs are finished."),
-        ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
-        ResultCode.SchedulesFull => new Problem(ProblemCode.TooManySchedules, $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard has been reached.") { IsFinal = true },
-        ResultCode.LimitNotFound => new Problem(ProblemCode.NotFound, "No limit with this exact name exists. It may be covered by a name that ends in *."),
-        ResultCode.LimitsFull => Problem.Invalid($"The maximum of {JobLimits.MaxLimitSettings:N0} limits has been reached. A name that ends in * can cover many limits."),
-        ResultCode.OperationsFull => new Problem(
-            ProblemCode.TooManyOperations,
-            $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited number of finished ones. Retry later."),
-        _ => Unknown,
-    };
+    public static Problem? Refused(ResultCode code) =>
+        code switch
+        {
+            ResultCode.Ok or ResultCode.Empty => null,
+            ResultCode.DuplicateRequest => Unknown,
+            ResultCode.InvalidCommand => Problem.Invalid("The cluster rejected the request as invalid; nothing was applied."),
+            ResultCode.UniqueConflict => new Problem(ProblemCode.UniqueConflict, "The unique key is held by another job."),
+            ResultCode.IdempotencyConflict => new Problem(
+                ProblemCode.IdempotencyConflict,
+                "This Idempotency-Key was already used with a different body. Use a new key for a new request."
+            ),
+            ResultCode.JobNotFound => new Problem(
+                ProblemCode.JobNotFound,
+                "No job with this id exists, or it is no longer retained."
+            ),
+            ResultCode.QueueNotFound => new Problem(ProblemCode.QueueNotFound, "No queue with this name exists."),
+            ResultCode.WrongState => new Problem(
+                ProblemCode.WrongState,
+                "The job's current state does not allow this operation."
+            ),
+            ResultCode.VersionMismatch => new Problem(
+                ProblemCode.VersionMismatch,
+                "The job has changed. Read it again before retrying."
+            ),
+            ResultCode.QueueFull => new Problem(ProblemCode.QueueFull, "The queue has reached its maximum number of jobs."),
+            ResultCode.BatchTooLarge => new Problem(
+                ProblemCode.QueueFull,
+                "The batch has more jobs than the queue's maxJobs setting allows. Split it into smaller batches."
+            )
+            {
+                IsFinal = true,
+            },
+            ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "The maximum number of queues has been reached."),
+            ResultCode.IdempotencyFull => Busy(
+                "The maximum number of stored idempotency keys has been reached; nothing was applied."
+            ),
+            ResultCode.StateFull => Busy("The cluster has reached its capacity. New work is rejected until jobs are finished."),
+            ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
+            ResultCode.SchedulesFull => new Problem(
+                ProblemCode.TooManySchedules,
+                $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard has been reached."
+            )
+            {
+                IsFinal = true,
+            },
+            ResultCode.LimitNotFound => new Problem(
+                ProblemCode.NotFound,
+                "No limit with this exact name exists. It may be covered by a name that ends in *."
+            ),
+            ResultCode.LimitsFull => Problem.Invalid(
+                $"The maximum of {JobLimits.MaxLimitSettings:N0} limits has been reached. "
+                    + $"A name that ends in * can cover many limits."
+            ),
+            ResultCode.OperationsFull => new Problem(
+                ProblemCode.TooManyOperations,
+                $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited "
+                    + $"number of finished ones. Retry later."
+            ),
+            _ => Unknown,
+        };
 
     /// <summary>Returns the problem that applies to all tokens of a request, or null if each token has its own result.</summary>
-    public static Problem? Refused(TokenResults results) => results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
+    public static Problem? Refused(TokenResults results) =>
+        results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
     /// <summary>
     /// Returns null if a request took effect in all of its shards. If it took effect in only some of them, the outcome is

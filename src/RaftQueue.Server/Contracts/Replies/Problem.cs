@@ -37,5 +37,6 @@ public sealed record Problem(ProblemCode Code, string Detail)
         new(ProblemCode.InvalidRequest, detail) { Errors = [new RequestError(pointer, detail)] };
 
     /// <summary>Creates a problem for a part of the API that this version does not implement.</summary>
-    public static Problem NotImplemented(string what) => new(ProblemCode.NotImplemented, $"{what} is not available yet in this version.");
+    public static Problem NotImplemented(string what) =>
+        new(ProblemCode.NotImplemented, $"{what} is not available yet in this version.");
 }

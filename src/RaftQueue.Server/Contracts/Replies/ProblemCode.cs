@@ -16,7 +16,11 @@ public sealed record ProblemCode(string Text, int Status, string Title)
     public static readonly ProblemCode OperationNotFound = new("operation_not_found", 404, "No such operation");
     public static readonly ProblemCode MethodNotAllowed = new("method_not_allowed", 405, "Method not allowed");
     public static readonly ProblemCode UniqueConflict = new("unique_conflict", 409, "The unique key is held by another job");
-    public static readonly ProblemCode IdempotencyConflict = new("idempotency_conflict", 409, "The Idempotency-Key was used with a different request");
+    public static readonly ProblemCode IdempotencyConflict = new(
+        "idempotency_conflict",
+        409,
+        "The Idempotency-Key was used with a different request"
+    );
     public static readonly ProblemCode WrongState = new("wrong_state", 409, "Not allowed in the current state");
     public static readonly ProblemCode VersionMismatch = new("version_mismatch", 412, "The job's version does not match");
     public static readonly ProblemCode PayloadTooLarge = new("payload_too_large", 413, "Payload too large");

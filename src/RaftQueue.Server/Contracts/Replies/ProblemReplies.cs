@@ -3,15 +3,25 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>Writes problems as RFC 9457 responses.</summary>
 internal static class ProblemReplies
 {
-    public static byte[] Write(Problem problem) => JsonReply.Write(new
-    {
-        type = $"urn:raftqueue:problem:{problem.Code.Text}",
-        title = problem.Code.Title,
-        status = problem.Code.Status,
-        detail = problem.Detail,
-        code = problem.Code.Text,
-        retryAfterMs = problem.RetryAfterMs,
-        jobId = problem.JobId,
-        errors = problem.Errors.Count == 0 ? null : problem.Errors.Select(static error => new { pointer = error.Pointer, detail = error.Detail, jobId = error.JobId }),
-    });
+    public static byte[] Write(Problem problem) =>
+        JsonReply.Write(
+            new
+            {
+                type = $"urn:raftqueue:problem:{problem.Code.Text}",
+                title = problem.Code.Title,
+                status = problem.Code.Status,
+                detail = problem.Detail,
+                code = problem.Code.Text,
+                retryAfterMs = problem.RetryAfterMs,
+                jobId = problem.JobId,
+                errors = problem.Errors.Count == 0
+                    ? null
+                    : problem.Errors.Select(static error => new
+                    {
+                        pointer = error.Pointer,
+                        detail = error.Detail,
+                        jobId = error.JobId,
+                    }),
+            }
+        );
 }

@@ -10,11 +10,13 @@ public static class QueueReplies
     /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>
     public static bool TryWriteQueue(ReplyWriter reply, scoped ref MessagePackReader body, long nowMs)
     {
-        if (!QueueView.TryRead(ref body, out QueueView queue)) return false;
+        if (!QueueView.TryRead(ref body, out QueueView queue))
+            return false;
         reply.BeginObject();
         reply.Member("name"u8, queue.Name);
         reply.Name("settings"u8);
-        if (!TryWriteSettings(reply, queue.Settings)) return false;
+        if (!TryWriteSettings(reply, queue.Settings))
+            return false;
         reply.Member("paused"u8, queue.Paused);
         reply.BeginObject("counts"u8);
         for (int i = 0; i < JobStates.Count; i++)
@@ -29,7 +31,8 @@ public static class QueueReplies
         reply.BeginArray("heldBy"u8);
         for (int i = 0; i < queue.HeldByCount; i++)
         {
-            if (!HeldByRow.TryRead(ref queue.HeldBy, out HeldByRow held)) return false;
+            if (!HeldByRow.TryRead(ref queue.HeldBy, out HeldByRow held))
+                return false;
             reply.BeginObject();
             reply.Member("limit"u8, held.Limit);
             reply.Member("jobs"u8, held.Jobs);
@@ -55,8 +58,10 @@ public static class QueueReplies
     {
         switch (reader.NextType)
         {
-            case MessagePackType.Map: return TryWriteMap(reply, ref reader);
-            case MessagePackType.Array: return TryWriteArray(reply, ref reader);
+            case MessagePackType.Map:
+                return TryWriteMap(reply, ref reader);
+            case MessagePackType.Array:
+                return TryWriteArray(reply, ref reader);
             case MessagePackType.String when reader.TryReadString(out ReadOnlySpan<byte> text):
                 reply.Value(text);
                 return true;
@@ -76,11 +81,13 @@ public static class QueueReplies
 
     private static bool TryWriteMap(ReplyWriter reply, scoped ref MessagePackReader reader)
     {
-        if (!reader.TryReadMapHeader(out int count)) return false;
+        if (!reader.TryReadMapHeader(out int count))
+            return false;
         reply.BeginObject();
         for (int i = 0; i < count; i++)
         {
-            if (!reader.TryReadString(out ReadOnlySpan<byte> name)) return false;
+            if (!reader.TryReadString(out ReadOnlySpan<byte> name))
+                return false;
             // A job header may also have this name, but its value is a string.
             if (name.SequenceEqual("jitterPpm"u8) && reader.TryReadInt64(out long millionths))
             {
@@ -90,7 +97,8 @@ public static class QueueReplies
             else
             {
                 reply.Name(name);
-                if (!TryWriteValue(reply, ref reader)) return false;
+                if (!TryWriteValue(reply, ref reader))
+                    return false;
             }
         }
 
@@ -100,11 +108,13 @@ public static class QueueReplies
 
     private static bool TryWriteArray(ReplyWriter reply, scoped ref MessagePackReader reader)
     {
-        if (!reader.TryReadArrayHeader(out int count)) return false;
+        if (!reader.TryReadArrayHeader(out int count))
+            return false;
         reply.BeginArray();
         for (int i = 0; i < count; i++)
         {
-            if (!TryWriteValue(reply, ref reader)) return false;
+            if (!TryWriteValue(reply, ref reader))
+                return false;
         }
 
         reply.EndArray();

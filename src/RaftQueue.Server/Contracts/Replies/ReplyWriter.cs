@@ -21,11 +21,10 @@ public sealed class ReplyWriter : IResettable, IDisposable
 
     public ReplyWriter()
     {
-        _json = new Utf8JsonWriter(_buffer, new JsonWriterOptions
-        {
-            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            SkipValidation = true,
-        });
+        _json = new Utf8JsonWriter(
+            _buffer,
+            new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true }
+        );
     }
 
     public BodyFormat Format => _isPack ? BodyFormat.MessagePack : BodyFormat.Json;
@@ -54,45 +53,58 @@ public sealed class ReplyWriter : IResettable, IDisposable
     /// <summary>Completes the body. Call this after the last value.</summary>
     public void Finish()
     {
-        if (!_isPack) _json.Flush();
+        if (!_isPack)
+            _json.Flush();
     }
 
     public void BeginObject()
     {
         Count();
-        if (_isPack) Open(isMap: true);
-        else _json.WriteStartObject();
+        if (_isPack)
+            Open(isMap: true);
+        else
+            _json.WriteStartObject();
     }
 
     public void EndObject()
     {
-        if (_isPack) Close();
-        else _json.WriteEndObject();
+        if (_isPack)
+            Close();
+        else
+            _json.WriteEndObject();
     }
 
     public void BeginArray()
     {
         Count();
-        if (_isPack) Open(isMap: false);
-        else _json.WriteStartArray();
+        if (_isPack)
+            Open(isMap: false);
+        else
+            _json.WriteStartArray();
     }
 
     public void EndArray()
     {
-        if (_isPack) Close();
-        else _json.WriteEndArray();
+        if (_isPack)
+            Close();
+        else
+            _json.WriteEndArray();
     }
 
     public void Name(JsonName name)
     {
-        if (_isPack) Pack.WriteString(name.Utf8.AsSpan());
-        else _json.WritePropertyName(name.Json);
+        if (_isPack)
+            Pack.WriteString(name.Utf8.AsSpan());
+        else
+            _json.WritePropertyName(name.Json);
     }
 
     public void Name(ReadOnlySpan<byte> utf8)
     {
-        if (_isPack) Pack.WriteString(utf8);
-        else _json.WritePropertyName(utf8);
+        if (_isPack)
+            Pack.WriteString(utf8);
+        else
+            _json.WritePropertyName(utf8);
     }
 
     public void Member(ReadOnlySpan<byte> name, ReadOnlySpan<byte> utf8)
@@ -136,51 +148,65 @@ public sealed class ReplyWriter : IResettable, IDisposable
     public void Value(JsonName word)
     {
         Count();
-        if (_isPack) Pack.WriteString(word.Utf8.AsSpan());
-        else _json.WriteStringValue(word.Json);
+        if (_isPack)
+            Pack.WriteString(word.Utf8.AsSpan());
+        else
+            _json.WriteStringValue(word.Json);
     }
 
     public void Value(string text)
     {
         Count();
-        if (_isPack) Pack.WriteString(text);
-        else _json.WriteStringValue(text);
+        if (_isPack)
+            Pack.WriteString(text);
+        else
+            _json.WriteStringValue(text);
     }
 
     /// <summary>Writes a string, which must be valid UTF-8.</summary>
     public void Value(ReadOnlySpan<byte> utf8)
     {
         Count();
-        if (_isPack) Pack.WriteString(utf8);
-        else _json.WriteStringValue(utf8);
+        if (_isPack)
+            Pack.WriteString(utf8);
+        else
+            _json.WriteStringValue(utf8);
     }
 
     public void Value(long number)
     {
         Count();
-        if (_isPack) Pack.WriteInt64(number);
-        else _json.WriteNumberValue(number);
+        if (_isPack)
+            Pack.WriteInt64(number);
+        else
+            _json.WriteNumberValue(number);
     }
 
     public void Value(ulong number)
     {
         Count();
-        if (_isPack) Pack.WriteUInt64(number);
-        else _json.WriteNumberValue(number);
+        if (_isPack)
+            Pack.WriteUInt64(number);
+        else
+            _json.WriteNumberValue(number);
     }
 
     public void Value(bool flag)
     {
         Count();
-        if (_isPack) Pack.WriteBool(flag);
-        else _json.WriteBooleanValue(flag);
+        if (_isPack)
+            Pack.WriteBool(flag);
+        else
+            _json.WriteBooleanValue(flag);
     }
 
     public void Null()
     {
         Count();
-        if (_isPack) Pack.WriteNil();
-        else _json.WriteNullValue();
+        if (_isPack)
+            Pack.WriteNil();
+        else
+            _json.WriteNullValue();
     }
 
     /// <summary>Writes Unix milliseconds as an RFC 3339 time.</summary>
@@ -196,24 +222,30 @@ public sealed class ReplyWriter : IResettable, IDisposable
     {
         Count();
         decimal number = (decimal)millionths / 1_000_000;
-        if (!_isPack) _json.WriteNumberValue(number);
-        else WriteDouble((double)number);
+        if (!_isPack)
+            _json.WriteNumberValue(number);
+        else
+            WriteDouble((double)number);
     }
 
     /// <summary>Writes JSON text: verbatim in JSON, and as a str in MessagePack.</summary>
     public void JsonText(ReadOnlySpan<byte> json)
     {
         Count();
-        if (_isPack) Pack.WriteString(json);
-        else _json.WriteRawValue(json, skipInputValidation: true);
+        if (_isPack)
+            Pack.WriteString(json);
+        else
+            _json.WriteRawValue(json, skipInputValidation: true);
     }
 
     /// <summary>Writes bytes: as base64 in JSON, and as a bin in MessagePack.</summary>
     public void Bytes(ReadOnlySpan<byte> bytes)
     {
         Count();
-        if (_isPack) Pack.WriteBinary(bytes);
-        else _json.WriteBase64StringValue(bytes);
+        if (_isPack)
+            Pack.WriteBinary(bytes);
+        else
+            _json.WriteBase64StringValue(bytes);
     }
 
     public void Dispose()
@@ -233,14 +265,17 @@ public sealed class ReplyWriter : IResettable, IDisposable
     /// <summary>Counts a value in the enclosing MessagePack container. In a map, each value counts as one pair.</summary>
     private void Count()
     {
-        if (_isPack && _depth > 0) _open[_depth - 1].Count++;
+        if (_isPack && _depth > 0)
+            _open[_depth - 1].Count++;
     }
 
     private void Open(bool isMap)
     {
         _open[_depth++] = (_buffer.Length, 0);
-        if (isMap) Pack.WriteMapHeader(ushort.MaxValue);
-        else Pack.WriteArrayHeader(ushort.MaxValue);
+        if (isMap)
+            Pack.WriteMapHeader(ushort.MaxValue);
+        else
+            Pack.WriteArrayHeader(ushort.MaxValue);
     }
 
     private void Close()

@@ -43,14 +43,16 @@ public sealed class RequestErrors
     {
         Code = Count == 0 || Code == code ? code : ProblemCode.InvalidRequest;
         Count++;
-        if (_errors.Count < RequestLimits.MaxErrors) _errors.Add(new RequestError(Pointer(member), detail));
+        if (_errors.Count < RequestLimits.MaxErrors)
+            _errors.Add(new RequestError(Pointer(member), detail));
     }
 
     /// <summary>Adds an error at an explicit pointer.</summary>
     public void AddAt(string pointer, string detail)
     {
         Count++;
-        if (_errors.Count < RequestLimits.MaxErrors) _errors.Add(new RequestError(pointer, detail));
+        if (_errors.Count < RequestLimits.MaxErrors)
+            _errors.Add(new RequestError(pointer, detail));
     }
 
     /// <summary>
@@ -58,9 +60,11 @@ public sealed class RequestErrors
     /// </summary>
     public void RemoveLast()
     {
-        if (Count == _errors.Count) _errors.RemoveAt(Count - 1);
+        if (Count == _errors.Count)
+            _errors.RemoveAt(Count - 1);
         Count--;
-        if (Count == 0) Code = ProblemCode.InvalidRequest;
+        if (Count == 0)
+            Code = ProblemCode.InvalidRequest;
     }
 
     public void Clear()
@@ -81,11 +85,14 @@ public sealed class RequestErrors
         for (int i = 0; i < _depth; i++)
         {
             text.Append('/');
-            if (_path[i].Name is { } name) text.Append(Escape(name));
-            else text.Append(_path[i].Index.ToString(CultureInfo.InvariantCulture));
+            if (_path[i].Name is { } name)
+                text.Append(Escape(name));
+            else
+                text.Append(_path[i].Index.ToString(CultureInfo.InvariantCulture));
         }
 
-        if (member is not null) text.Append('/').Append(Escape(member));
+        if (member is not null)
+            text.Append('/').Append(Escape(member));
         return text.ToString();
     }
 }

@@ -17,8 +17,10 @@ internal static class ScheduleReplies
 
     public static bool TryWrite(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
     {
-        if (!ScheduleView.TryRead(ref body, out ScheduleView schedule)) return false;
-        if (!EnqueueCommand.TryRead(schedule.Spec.Enqueue, out EnqueueCommand enqueue)) return false;
+        if (!ScheduleView.TryRead(ref body, out ScheduleView schedule))
+            return false;
+        if (!EnqueueCommand.TryRead(schedule.Spec.Enqueue, out EnqueueCommand enqueue))
+            return false;
         reply.BeginObject();
         reply.Member("name"u8, schedule.Name);
         if (schedule.Spec.EveryMs is { } everyMs)
@@ -34,14 +36,25 @@ internal static class ScheduleReplies
         reply.Member("queue"u8, enqueue.Queue);
         reply.Name("job"u8);
         reply.JsonText(schedule.Spec.Job);
-        reply.Member("missed"u8, schedule.Spec.Missed switch { MissedChoice.All => "all", MissedChoice.Skip => "skip", _ => "one" });
+        reply.Member(
+            "missed"u8,
+            schedule.Spec.Missed switch
+            {
+                MissedChoice.All => "all",
+                MissedChoice.Skip => "skip",
+                _ => "one",
+            }
+        );
         reply.Member("overlap"u8, schedule.Spec.SkipsOverlap ? "skip" : "allow");
         reply.Member("paused"u8, schedule.Paused);
         reply.BeginArray("nextRuns"u8);
-        foreach (long time in Next(schedule)) reply.Time(time);
+        foreach (long time in Next(schedule))
+            reply.Time(time);
         reply.EndArray();
-        if (schedule.LastSequence != 0) reply.Member("lastJob"u8, new JobId(schedule.LastSequence, shard, schedule.LastSlot).ToString());
-        if (schedule.ErrorAtMs is { } at) WriteError(reply, at, schedule.Error);
+        if (schedule.LastSequence != 0)
+            reply.Member("lastJob"u8, new JobId(schedule.LastSequence, shard, schedule.LastSlot).ToString());
+        if (schedule.ErrorAtMs is { } at)
+            WriteError(reply, at, schedule.Error);
         reply.EndObject();
         return true;
     }
@@ -50,8 +63,14 @@ internal static class ScheduleReplies
     private static IEnumerable<long> Next(scoped in ScheduleView schedule)
     {
         Recurrence? recurrence = null;
-        if (schedule.Spec.EveryMs is { } everyMs) recurrence = Recurrence.Every(everyMs);
-        else if (Recurrence.TryFindZone(schedule.Spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(schedule.Spec.TimeZone), out TimeZoneInfo? zone))
+        if (schedule.Spec.EveryMs is { } everyMs)
+            recurrence = Recurrence.Every(everyMs);
+        else if (
+            Recurrence.TryFindZone(
+                schedule.Spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(schedule.Spec.TimeZone),
+                out TimeZoneInfo? zone
+            )
+        )
             Recurrence.TryFromCron(Encoding.UTF8.GetString(schedule.Spec.Cron), zone, out recurrence, out _);
         IEnumerable<long> further = recurrence?.Next(schedule.KnownThroughMs, NextRuns) ?? [];
         return schedule.Times.Concat(further).Take(NextRuns);

@@ -17,8 +17,10 @@ internal static class TokenReplies
                 TokenItem item = request.Items[i];
                 reply.BeginObject();
                 reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
-                if (item.Refusal is { } refusal) WriteInvalid(reply, refusal);
-                else WriteResult(reply, results.Verb, results.Tokens[i]);
+                if (item.Refusal is { } refusal)
+                    WriteInvalid(reply, refusal);
+                else
+                    WriteResult(reply, results.Verb, results.Tokens[i]);
                 reply.EndObject();
             }
         }
@@ -32,23 +34,32 @@ internal static class TokenReplies
         {
             Problem problem = Outcomes.Refused(result.Refusal)!;
             string what = result.Refusal == ResultCode.JobNotFound ? "/dependsOn" : "";
-            WriteInvalid(reply, result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}: {problem.Detail}") : problem);
+            WriteInvalid(
+                reply,
+                result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}: {problem.Detail}") : problem
+            );
             return;
         }
 
-        reply.Member("status"u8, result.State switch
-        {
-            TokenState.Ok => "ok",
-            TokenState.LeaseLost => "lease_lost",
-            TokenState.NotApplied => "not_applied",
-            _ => "unknown",
-        });
-        if (result.FollowUps is { } ids) WriteIds(reply, ids);
-        if (verb != CommandType.Extend || result.State != TokenState.Ok) return;
+        reply.Member(
+            "status"u8,
+            result.State switch
+            {
+                TokenState.Ok => "ok",
+                TokenState.LeaseLost => "lease_lost",
+                TokenState.NotApplied => "not_applied",
+                _ => "unknown",
+            }
+        );
+        if (result.FollowUps is { } ids)
+            WriteIds(reply, ids);
+        if (verb != CommandType.Extend || result.State != TokenState.Ok)
+            return;
         reply.Name("expiresAt"u8);
         reply.Time(result.ExpiresAtMs);
         reply.Member("remainingMs"u8, result.RemainingMs);
-        if (result.CancelRequested) reply.Member("cancelRequested"u8, true);
+        if (result.CancelRequested)
+            reply.Member("cancelRequested"u8, true);
     }
 
     /// <summary>
@@ -59,8 +70,10 @@ internal static class TokenReplies
         reply.BeginArray("then"u8);
         foreach (string? id in ids)
         {
-            if (id is null) reply.Null();
-            else reply.Value(id);
+            if (id is null)
+                reply.Null();
+            else
+                reply.Value(id);
         }
 
         reply.EndArray();

@@ -10,7 +10,17 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 {
     private static readonly Fields Names = new("filter", "action", "all", "to");
     private static readonly Fields FilterNames = new(
-        "queue", "state", "type", "tag", "uniqueKey", "createdAfter", "createdBefore", "retrying", "group", "worker");
+        "queue",
+        "state",
+        "type",
+        "tag",
+        "uniqueKey",
+        "createdAfter",
+        "createdBefore",
+        "retrying",
+        "group",
+        "worker"
+    );
     private static readonly Fields Actions = new("cancel", "retry", "delete", "move");
 
     private readonly RequestErrors _errors = scratch.Errors;
@@ -25,20 +35,26 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
-        while (members.Next(ref reader, out string name)) ReadField(ref reader, name);
-        if (_errors.Any) return;
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
+        while (members.Next(ref reader, out string name))
+            ReadField(ref reader, name);
+        if (_errors.Any)
+            return;
         if (_action is not { } action)
         {
             _errors.Add("action", "Is required: cancel, retry, delete or move.");
             return;
         }
 
-        if (action == BulkAction.Move && _to.Length == 0) _errors.Add("to", "Is required: the queue to move the jobs to.");
-        if (action != BulkAction.Move && _to.Length > 0) _errors.Add("to", "Is only allowed with \"action\": \"move\".");
+        if (action == BulkAction.Move && _to.Length == 0)
+            _errors.Add("to", "Is required: the queue to move the jobs to.");
+        if (action != BulkAction.Move && _to.Length > 0)
+            _errors.Add("to", "Is only allowed with \"action\": \"move\".");
 
         JobFilter filter = _filter.ToFilter();
-        if (filter.IsEmpty && !_all) _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
+        if (filter.IsEmpty && !_all)
+            _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         scratch.Command.Clear();
         BulkCommand.Write(new MessagePackWriter(scratch.Command), key is null ? default : key.Envelope, action, filter, _to);
     }
@@ -47,40 +63,59 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     {
         switch (name)
         {
-            case "filter": ReadFilter(ref reader, name); break;
-            case "action": ReadAction(ref reader, name); break;
-            case "all": _all = FieldReading.Bool(ref reader, _errors, name) ?? false; break;
-            default: ReadTarget(ref reader, name); break;
+            case "filter":
+                ReadFilter(ref reader, name);
+                break;
+            case "action":
+                ReadAction(ref reader, name);
+                break;
+            case "all":
+                _all = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
+            default:
+                ReadTarget(ref reader, name);
+                break;
         }
     }
 
     private void ReadAction(scoped ref ValueReader reader, string name)
     {
-        if (FieldReading.Choice(ref reader, _errors, name, Actions) is { } choice) _action = (BulkAction)((int)BulkAction.Cancel + choice);
+        if (FieldReading.Choice(ref reader, _errors, name, Actions) is { } choice)
+            _action = (BulkAction)((int)BulkAction.Cancel + choice);
     }
 
     private void ReadTarget(scoped ref ValueReader reader, string name)
     {
         ReadOnlySpan<byte> to = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength);
-        if (QueueName.IsValid(to)) _to = to.ToArray();
-        else if (!to.IsEmpty) _errors.Add(name, $"{LeaseRequest.NameRule}.");
+        if (QueueName.IsValid(to))
+            _to = to.ToArray();
+        else if (!to.IsEmpty)
+            _errors.Add(name, $"{LeaseRequest.NameRule}.");
     }
 
     private void ReadFilter(scoped ref ValueReader reader, string filter)
     {
-        if (reader.TryTakeNull() || !FilterNames.TryOpen(ref reader, _errors, filter, out ObjectMembers members)) return;
+        if (reader.TryTakeNull() || !FilterNames.TryOpen(ref reader, _errors, filter, out ObjectMembers members))
+            return;
         while (members.Next(ref reader, out string name))
         {
-            if (name is "retrying") _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
-            else if (name is "state" or "tag" && reader.Kind == ValueKind.Array) ReadCriterionList(ref reader, name);
-            else if (!reader.TryTakeNull()) ReadCriterion(ref reader, name, name);
+            if (name is "retrying")
+                _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
+            else if (name is "state" or "tag" && reader.Kind == ValueKind.Array)
+                ReadCriterionList(ref reader, name);
+            else if (!reader.TryTakeNull())
+                ReadCriterion(ref reader, name, name);
         }
     }
 
     private void ReadCriterionList(scoped ref ValueReader reader, string name)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, name == "tag" ? limits.Tags : JobStates.Count, out ArrayItems items)) return;
-        while (items.Next(ref reader)) ReadCriterion(ref reader, name, null);
+        if (
+            !ArrayItems.TryOpen(ref reader, _errors, name, 1, name == "tag" ? limits.Tags : JobStates.Count, out ArrayItems items)
+        )
+            return;
+        while (items.Next(ref reader))
+            ReadCriterion(ref reader, name, null);
     }
 
     /// <summary>Reads one value of a filter criterion.</summary>
@@ -88,7 +123,9 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     /// <param name="member">The member at which errors are reported, or null for an array item.</param>
     private void ReadCriterion(scoped ref ValueReader reader, string name, string? member)
     {
-        if (!reader.TryTakeString(out ReadOnlySpan<byte> text)) FieldReading.Refuse(ref reader, _errors, member, "Must be a string.");
-        else if (_filter.Add(name, text) is { } error) _errors.Add(member, error);
+        if (!reader.TryTakeString(out ReadOnlySpan<byte> text))
+            FieldReading.Refuse(ref reader, _errors, member, "Must be a string.");
+        else if (_filter.Add(name, text) is { } error)
+            _errors.Add(member, error);
     }
 }

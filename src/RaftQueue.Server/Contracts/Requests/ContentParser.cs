@@ -23,13 +23,20 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
     /// <summary>Reads the reader's current value as the given field.</summary>
     public void Read(scoped ref ValueReader reader, ContentField field)
     {
-        if (reader.TryTakeNull()) return;
+        if (reader.TryTakeNull())
+            return;
         MessagePackWriter writer = JobContent.Add(scratch.Content, 0, field);
         switch (field.Kind)
         {
-            case ContentKind.Text: ReadText(ref reader, field, writer); break;
-            case ContentKind.List: ReadTags(ref reader, writer); break;
-            default: ReadHeaders(ref reader, writer); break;
+            case ContentKind.Text:
+                ReadText(ref reader, field, writer);
+                break;
+            case ContentKind.List:
+                ReadTags(ref reader, writer);
+                break;
+            default:
+                ReadHeaders(ref reader, writer);
+                break;
         }
     }
 
@@ -53,21 +60,27 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
     {
         int maxCharacters = field.MaxBytes / 4;
         ReadOnlySpan<byte> text = FieldReading.String(ref reader, _errors, field.Name, field.MaxBytes);
-        if (TextRules.CountCharacters(text) > maxCharacters) _errors.Add(field.Name, $"Must be at most {maxCharacters} characters.");
-        else writer.WriteString(text);
+        if (TextRules.CountCharacters(text) > maxCharacters)
+            _errors.Add(field.Name, $"Must be at most {maxCharacters} characters.");
+        else
+            writer.WriteString(text);
     }
 
     private void ReadTags(scoped ref ValueReader reader, MessagePackWriter writer)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, "tags", 0, limits.Tags, out ArrayItems items)) return;
+        if (!ArrayItems.TryOpen(ref reader, _errors, "tags", 0, limits.Tags, out ArrayItems items))
+            return;
         int header = scratch.Content.Length;
         writer.WriteArrayHeader(ushort.MaxValue);
         while (items.Next(ref reader))
         {
             bool isString = reader.TryTakeString(out ReadOnlySpan<byte> tag);
-            if (!isString) FieldReading.Refuse(ref reader, _errors, null, "Must be a string.");
-            else if (FieldReading.CheckLength(tag, limits.TagBytes) is { } error) _errors.Add(error);
-            else writer.WriteString(tag);
+            if (!isString)
+                FieldReading.Refuse(ref reader, _errors, null, "Must be a string.");
+            else if (FieldReading.CheckLength(tag, limits.TagBytes) is { } error)
+                _errors.Add(error);
+            else
+                writer.WriteString(tag);
         }
 
         MessagePackPatching.SetCount(scratch.Content, header, items.Count);
@@ -92,19 +105,30 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         while (reader.NextMember(ref left, out ReadOnlySpan<byte> name))
         {
             traced |= Ascii.EqualsIgnoreCase(name, TraceParentName);
-            if (count < limits.Headers) bytes += ReadHeader(ref reader, writer, header, name, count);
-            else reader.Skip();
+            if (count < limits.Headers)
+                bytes += ReadHeader(ref reader, writer, header, name, count);
+            else
+                reader.Skip();
             count++;
         }
 
         _errors.Leave();
-        if (count > limits.Headers) _errors.Add("headers", $"Must have at most {limits.Headers} headers, but has {count}.");
-        if (bytes > limits.HeaderBytes) _errors.Add("headers", $"Must be at most {limits.HeaderBytes} bytes in total, but is {bytes}.");
-        if (!traced && count < limits.Headers) AddTraceParent(writer, ref count);
+        if (count > limits.Headers)
+            _errors.Add("headers", $"Must have at most {limits.Headers} headers, but has {count}.");
+        if (bytes > limits.HeaderBytes)
+            _errors.Add("headers", $"Must be at most {limits.HeaderBytes} bytes in total, but is {bytes}.");
+        if (!traced && count < limits.Headers)
+            AddTraceParent(writer, ref count);
         MessagePackPatching.SetCount(scratch.Content, header, count);
     }
 
-    private int ReadHeader(scoped ref ValueReader reader, MessagePackWriter writer, int header, scoped ReadOnlySpan<byte> name, int count)
+    private int ReadHeader(
+        scoped ref ValueReader reader,
+        MessagePackWriter writer,
+        int header,
+        scoped ReadOnlySpan<byte> name,
+        int count
+    )
     {
         bool isRepeated = HasHeader(header, name, count);
         if (reader.TryTakeString(out ReadOnlySpan<byte> value) && !isRepeated && !name.IsEmpty)
@@ -119,8 +143,14 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
             return name.Length + value.Length;
         }
 
-        if (value.IsEmpty && reader.Kind != ValueKind.String) reader.Skip();
-        _errors.Add(Fields.ForDisplay(name), isRepeated ? "Duplicate header." : name.IsEmpty ? "A header name must not be empty." : "Must be a string.");
+        if (value.IsEmpty && reader.Kind != ValueKind.String)
+            reader.Skip();
+        _errors.Add(
+            Fields.ForDisplay(name),
+            isRepeated ? "Duplicate header."
+                : name.IsEmpty ? "A header name must not be empty."
+                : "Must be a string."
+        );
         return 0;
     }
 
@@ -129,7 +159,8 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         var reader = new MessagePackReader(scratch.Content.WrittenSpan[(header + MessagePackPatching.HeaderBytes)..]);
         for (int i = 0; i < count && reader.TryReadString(out ReadOnlySpan<byte> other); i++)
         {
-            if (other.SequenceEqual(name)) return true;
+            if (other.SequenceEqual(name))
+                return true;
             reader.TrySkip();
         }
 

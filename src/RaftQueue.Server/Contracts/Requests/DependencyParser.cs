@@ -9,13 +9,24 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="shards">The number of shards. An id with a higher shard refers to no job.</param>
 /// <param name="hasRefs">Whether jobs may refer to earlier jobs of the same request.</param>
 /// <param name="missing">Jobs in other shards that are known not to exist. They are replaced by <see cref="NoJob"/>.</param>
-public sealed class DependencyParser(RequestLimits limits, RequestScratch scratch, int shards, bool hasRefs, IReadOnlySet<JobId>? missing = null)
+public sealed class DependencyParser(
+    RequestLimits limits,
+    RequestScratch scratch,
+    int shards,
+    bool hasRefs,
+    IReadOnlySet<JobId>? missing = null
+)
 {
     /// <summary>
     /// A job id in the command's own shard that is never assigned. The command is rejected for it as for any other nonexistent
     /// job.
     /// </summary>
-    public static readonly Dependency NoJob = new() { Sequence = ulong.MaxValue, Slot = JobId.MaxSlot, Shard = -1 };
+    public static readonly Dependency NoJob = new()
+    {
+        Sequence = ulong.MaxValue,
+        Slot = JobId.MaxSlot,
+        Shard = -1,
+    };
 
     private static readonly Fields Failures = new("die", "run");
 
@@ -43,9 +54,15 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     {
         switch (name)
         {
-            case "dependsOn": ReadJobs(ref reader, name); break;
-            case "onDependencyFailure": _runsAfterFailure = FieldReading.Choice(ref reader, _errors, name, Failures) == 1; break;
-            default: ReadRef(ref reader, name); break;
+            case "dependsOn":
+                ReadJobs(ref reader, name);
+                break;
+            case "onDependencyFailure":
+                _runsAfterFailure = FieldReading.Choice(ref reader, _errors, name, Failures) == 1;
+                break;
+            default:
+                ReadRef(ref reader, name);
+                break;
         }
     }
 
@@ -55,13 +72,16 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     /// </summary>
     public ReadOnlySpan<byte> Finish()
     {
-        if (_ref is not null) (_refs ??= new Dictionary<string, int>(StringComparer.Ordinal)).TryAdd(_ref, _job);
+        if (_ref is not null)
+            (_refs ??= new Dictionary<string, int>(StringComparer.Ordinal)).TryAdd(_ref, _job);
         _job++;
-        if (_all is null || _all.Count == _first) return default;
+        if (_all is null || _all.Count == _first)
+            return default;
         scratch.Dependencies.Clear();
         var writer = new MessagePackWriter(scratch.Dependencies);
         DependencyList.WriteStart(writer, _all.Count - _first, _runsAfterFailure);
-        for (int i = _first; i < _all.Count; i++) _all[i].On.Write(writer);
+        for (int i = _first; i < _all.Count; i++)
+            _all[i].On.Write(writer);
         return scratch.Dependencies.WrittenSpan;
     }
 
@@ -69,19 +89,26 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     {
         if (!hasRefs)
         {
-            if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for jobs that are enqueued in a batch.");
+            if (!reader.TryTakeNull())
+                FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for jobs that are enqueued in a batch.");
             return;
         }
 
         ReadOnlySpan<byte> text = FieldReading.String(ref reader, _errors, name, limits.KeyBytes);
-        if (text.IsEmpty) return;
+        if (text.IsEmpty)
+            return;
         _ref = Encoding.UTF8.GetString(text);
-        if (_refs?.ContainsKey(_ref) == true) _errors.Add(name, "An earlier job in this batch has the same ref.");
+        if (_refs?.ContainsKey(_ref) == true)
+            _errors.Add(name, "An earlier job in this batch has the same ref.");
     }
 
     private void ReadJobs(scoped ref ValueReader reader, string name)
     {
-        if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxDependencies, out ArrayItems items)) return;
+        if (
+            reader.TryTakeNull()
+            || !ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxDependencies, out ArrayItems items)
+        )
+            return;
         _all ??= [];
         bool isFull = false;
         while (items.Next(ref reader))
@@ -93,11 +120,13 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
             else if (Find(text) is { } job)
             {
                 isFull |= _all.Count == JobLimits.MaxDependencies;
-                if (!isFull) _all.Add((_job, job));
+                if (!isFull)
+                    _all.Add((_job, job));
             }
         }
 
-        if (isFull) _errors.Add(name, $"The jobs of a request may have at most {JobLimits.MaxDependencies:N0} dependencies in total.");
+        if (isFull)
+            _errors.Add(name, $"The jobs of a request may have at most {JobLimits.MaxDependencies:N0} dependencies in total.");
     }
 
     /// <summary>Resolves a job id or ref. If it refers to no job, records an error and returns null.</summary>
@@ -105,13 +134,25 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     {
         if (text is [(byte)'#', ..])
         {
-            if (_refs is not null && _refs.TryGetValue(Encoding.UTF8.GetString(text[1..]), out int earlier)) return new Dependency { EarlierJob = earlier };
-            _errors.Add(hasRefs ? $"No earlier job in this batch has the ref {Fields.ForDisplay(text[1..])}." : "Must be a job id. Refs are only allowed between jobs in the same batch.");
+            if (_refs is not null && _refs.TryGetValue(Encoding.UTF8.GetString(text[1..]), out int earlier))
+                return new Dependency { EarlierJob = earlier };
+            _errors.Add(
+                hasRefs
+                    ? $"No earlier job in this batch has the ref {Fields.ForDisplay(text[1..])}."
+                    : "Must be a job id. Refs are only allowed between jobs in the same batch."
+            );
             return null;
         }
 
         if (JobId.TryParse(text, out JobId id) && id.Slot != 0 && id.Shard.Value < shards)
-            return missing?.Contains(id) == true ? NoJob : new Dependency { Sequence = id.Sequence, Slot = id.Slot, Shard = id.Shard.Value };
+            return missing?.Contains(id) == true
+                ? NoJob
+                : new Dependency
+                {
+                    Sequence = id.Sequence,
+                    Slot = id.Slot,
+                    Shard = id.Shard.Value,
+                };
         _errors.Add(ProblemCode.JobNotFound, null, $"Job {Fields.ForDisplay(text)} does not exist.");
         return null;
     }

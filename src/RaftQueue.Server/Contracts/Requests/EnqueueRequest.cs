@@ -13,10 +13,21 @@ namespace RaftQueue.Server.Contracts;
 /// Jobs in other shards that are known not to exist. A dependency on one causes the command to be rejected.
 /// </param>
 public sealed class EnqueueRequest(
-    RequestLimits limits, RequestScratch scratch, byte[] queue, IdempotencyKey? key, ReadOnlyMemory<byte> traceParent, IReadOnlySet<JobId>? missing = null) : BodyRequest
+    RequestLimits limits,
+    RequestScratch scratch,
+    byte[] queue,
+    IdempotencyKey? key,
+    ReadOnlyMemory<byte> traceParent,
+    IReadOnlySet<JobId>? missing = null
+) : BodyRequest
 {
     private readonly RequestErrors _errors = scratch.Errors;
-    private readonly JobParser _parser = new(limits, scratch, traceParent, new DependencyParser(limits, scratch, ushort.MaxValue + 1, hasRefs: true, missing));
+    private readonly JobParser _parser = new(
+        limits,
+        scratch,
+        traceParent,
+        new DependencyParser(limits, scratch, ushort.MaxValue + 1, hasRefs: true, missing)
+    );
 
     /// <summary>
     /// Whether the request is a single job, which is returned in full, rather than a batch, which gets one row per job.
@@ -31,19 +42,23 @@ public sealed class EnqueueRequest(
     {
         scratch.Command.Clear();
         scratch.Command.Reserve(scratch.Body.Length); // the command is about as large as the body
-        if (!JobParser.Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
+        if (!JobParser.Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
         var job = new JobSpec();
         _parser.Begin();
         while (members.Next(ref reader, out string name))
         {
-            if (name == "jobs") ReadBatch(ref reader, name);
-            else _parser.ReadField(ref reader, ref job, name);
+            if (name == "jobs")
+                ReadBatch(ref reader, name);
+            else
+                _parser.ReadField(ref reader, ref job, name);
         }
 
         if (IsSingle)
         {
             _parser.Finish(ref job, members);
-            if (!_errors.Any) job.Write(Start(jobCount: 1));
+            if (!_errors.Any)
+                job.Write(Start(jobCount: 1));
         }
         else if (members.Count > 1)
         {
@@ -61,14 +76,16 @@ public sealed class EnqueueRequest(
     private void ReadBatch(scoped ref ValueReader reader, string name)
     {
         IsSingle = false;
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, limits.BatchJobs, out ArrayItems jobs)) return;
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, limits.BatchJobs, out ArrayItems jobs))
+            return;
         MessagePackWriter writer = Start(ushort.MaxValue);
         int header = scratch.Command.Length - MessagePackPatching.HeaderBytes;
         while (jobs.Next(ref reader))
         {
             var job = new JobSpec();
             _parser.Read(ref reader, ref job);
-            if (!_errors.Any) job.Write(writer);
+            if (!_errors.Any)
+                job.Write(writer);
         }
 
         MessagePackPatching.SetCount(scratch.Command, header, jobs.Count);

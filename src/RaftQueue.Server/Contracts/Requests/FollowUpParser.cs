@@ -30,9 +30,11 @@ internal sealed class FollowUpParser : IDisposable
     {
         Errors.Clear();
         _scratch.Command.Clear();
-        if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, Errors, "then", 0, _limits.BatchJobs, out ArrayItems items)) return default;
+        if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, Errors, "then", 0, _limits.BatchJobs, out ArrayItems items))
+            return default;
         new MessagePackWriter(_scratch.Command).WriteArrayHeader(ushort.MaxValue);
-        while (items.Next(ref reader)) ReadOne(ref reader);
+        while (items.Next(ref reader))
+            ReadOne(ref reader);
         MessagePackPatching.SetCount(_scratch.Command, 0, items.Count);
         return items.Count == 0 ? default : _scratch.Command.WrittenSpan;
     }
@@ -41,19 +43,24 @@ internal sealed class FollowUpParser : IDisposable
 
     private void ReadOne(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, Errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, Errors, null, out ObjectMembers members))
+            return;
         ReadOnlySpan<byte> queue = default;
         var job = new JobSpec();
         _jobs.Begin();
         while (members.Next(ref reader, out string name))
         {
-            if (name != "queue") _jobs.ReadField(ref reader, ref job, name);
-            else if (FieldReading.TryTakeText(ref reader, Errors, name, out queue) && !QueueName.IsValid(queue)) Errors.Add(name, LeaseRequest.NameRule);
+            if (name != "queue")
+                _jobs.ReadField(ref reader, ref job, name);
+            else if (FieldReading.TryTakeText(ref reader, Errors, name, out queue) && !QueueName.IsValid(queue))
+                Errors.Add(name, LeaseRequest.NameRule);
         }
 
-        if (!members.Has("queue"u8)) Errors.Add("queue", "Is required.");
+        if (!members.Has("queue"u8))
+            Errors.Add("queue", "Is required.");
         _jobs.Finish(ref job, members);
-        if (Errors.Any) return;
+        if (Errors.Any)
+            return;
         var writer = new MessagePackWriter(_scratch.Command);
         FollowUp.WriteStart(writer, queue);
         job.Write(writer);

@@ -12,7 +12,8 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="id">The job to change.</param>
 /// <param name="ifVersion">The version that the job must have, or null for any.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratch, JobId id, long? ifVersion, IdempotencyKey? key) : BodyRequest
+public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratch, JobId id, long? ifVersion, IdempotencyKey? key)
+    : BodyRequest
 {
     private static readonly Fields Names = new("payload", "payloadBase64", "contentType", "priority", "delayMs", "runAt", "tags")
     {
@@ -27,7 +28,8 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
         var parser = new JobParser(limits, scratch, default);
         var job = new JobSpec();
         parser.Begin();
@@ -38,8 +40,10 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         }
 
         parser.Finish(ref job, members);
-        if (Changed == ChangedFields.None && !_errors.Any) _errors.Add($"Must change at least one field; {Names.Hint}.");
-        if (_errors.Any) return;
+        if (Changed == ChangedFields.None && !_errors.Any)
+            _errors.Add($"Must change at least one field; {Names.Hint}.");
+        if (_errors.Any)
+            return;
         scratch.Command.Clear();
         var writer = new MessagePackWriter(scratch.Command);
         ChangeCommand.WriteStart(writer, key is null ? default : key.Envelope, id, ifVersion, Changed);
@@ -47,12 +51,13 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
     }
 
     /// <summary>Maps a member to the field that it changes. A content type has no effect without a payload.</summary>
-    private static ChangedFields FieldOf(string name) => name switch
-    {
-        "payload" or "payloadBase64" => ChangedFields.Payload,
-        "priority" => ChangedFields.Priority,
-        "delayMs" or "runAt" => ChangedFields.Schedule,
-        "tags" => ChangedFields.Tags,
-        _ => ChangedFields.None,
-    };
+    private static ChangedFields FieldOf(string name) =>
+        name switch
+        {
+            "payload" or "payloadBase64" => ChangedFields.Payload,
+            "priority" => ChangedFields.Priority,
+            "delayMs" or "runAt" => ChangedFields.Schedule,
+            "tags" => ChangedFields.Tags,
+            _ => ChangedFields.None,
+        };
 }

@@ -17,11 +17,38 @@ public sealed class JobFields
     /// <summary>All selectable members, in the order in which a job is written.</summary>
     private static readonly JsonName[] Members =
     [
-        JsonNames.Id, JsonNames.Queue, .. ContentField.All.Select(JsonNames.Of), JsonNames.Attributes, JsonNames.State, JsonNames.Reason, JsonNames.Priority, JsonNames.Attempt,
-        JsonNames.MaxAttempts, JsonNames.Runs, JsonNames.Version, JsonNames.CreatedAt, JsonNames.RunAt, JsonNames.StartedAt,
-        JsonNames.FinishedAt, JsonNames.Schedule, JsonNames.ScheduledFor, JsonNames.Origin, JsonNames.MovedTo, JsonNames.Group, JsonNames.Limits, JsonNames.Limit,
-        JsonNames.UniqueKey, JsonNames.Payload, JsonNames.PayloadBase64, JsonNames.ContentType,
-        JsonNames.PayloadPreview, JsonNames.Result, JsonNames.Progress, JsonNames.Error, JsonNames.CancelRequested, JsonNames.Attempts,
+        JsonNames.Id,
+        JsonNames.Queue,
+        .. ContentField.All.Select(JsonNames.Of),
+        JsonNames.Attributes,
+        JsonNames.State,
+        JsonNames.Reason,
+        JsonNames.Priority,
+        JsonNames.Attempt,
+        JsonNames.MaxAttempts,
+        JsonNames.Runs,
+        JsonNames.Version,
+        JsonNames.CreatedAt,
+        JsonNames.RunAt,
+        JsonNames.StartedAt,
+        JsonNames.FinishedAt,
+        JsonNames.Schedule,
+        JsonNames.ScheduledFor,
+        JsonNames.Origin,
+        JsonNames.MovedTo,
+        JsonNames.Group,
+        JsonNames.Limits,
+        JsonNames.Limit,
+        JsonNames.UniqueKey,
+        JsonNames.Payload,
+        JsonNames.PayloadBase64,
+        JsonNames.ContentType,
+        JsonNames.PayloadPreview,
+        JsonNames.Result,
+        JsonNames.Progress,
+        JsonNames.Error,
+        JsonNames.CancelRequested,
+        JsonNames.Attempts,
         JsonNames.Lease,
     ];
 
@@ -29,18 +56,24 @@ public sealed class JobFields
 
     private readonly HashSet<JsonName> _wanted = [];
 
-    private JobFields()
-    {
-    }
+    private JobFields() { }
 
     /// <summary>
     /// The job parts that the state machine must return for these fields. A message's attributes may be stored in its payload,
     /// which a header indicates.
     /// </summary>
     public JobParts Parts =>
-        (Has(JsonNames.Payload) || Has(JsonNames.PayloadBase64) || Has(JsonNames.Attributes) ? JobParts.Payload | JobParts.TagsAndHeaders : JobParts.None)
+        (
+            Has(JsonNames.Payload) || Has(JsonNames.PayloadBase64) || Has(JsonNames.Attributes)
+                ? JobParts.Payload | JobParts.TagsAndHeaders
+                : JobParts.None
+        )
         | (Has(JsonNames.PayloadPreview) ? JobParts.PayloadStart : JobParts.None)
-        | (ContentField.All.Any(one => one.Kind != ContentKind.Text && Has(JsonNames.Of(one))) ? JobParts.TagsAndHeaders : JobParts.None)
+        | (
+            ContentField.All.Any(one => one.Kind != ContentKind.Text && Has(JsonNames.Of(one)))
+                ? JobParts.TagsAndHeaders
+                : JobParts.None
+        )
         | (Has(JsonNames.Result) ? JobParts.Result : JobParts.None)
         | (Has(JsonNames.Progress) ? JobParts.Progress : JobParts.None)
         | (Has(JsonNames.Error) ? JobParts.Error : JobParts.None)
@@ -55,12 +88,14 @@ public sealed class JobFields
         foreach (string name in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             int member = Names.Find(Encoding.UTF8.GetBytes(name));
-            if (member < 0) return $"Must be a comma-separated list of these names: {Names}.";
+            if (member < 0)
+                return $"Must be a comma-separated list of these names: {Names}.";
             fields._wanted.Add(Members[member]);
         }
 
         // Requesting the payload includes it in either form, JSON or bytes.
-        if (fields.Has(JsonNames.Payload)) fields._wanted.UnionWith([JsonNames.PayloadBase64, JsonNames.ContentType]);
+        if (fields.Has(JsonNames.Payload))
+            fields._wanted.UnionWith([JsonNames.PayloadBase64, JsonNames.ContentType]);
         return null;
     }
 

@@ -9,9 +9,23 @@ namespace RaftQueue.Server.Contracts;
 public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch)
 {
     /// <summary>The names of all criteria.</summary>
-    public static readonly IReadOnlyList<string> Names = ["queue", "state", "type", "tag", "group", "uniqueKey", "worker", "createdAfter", "createdBefore", "retrying"];
+    public static readonly IReadOnlyList<string> Names =
+    [
+        "queue",
+        "state",
+        "type",
+        "tag",
+        "group",
+        "uniqueKey",
+        "worker",
+        "createdAfter",
+        "createdBefore",
+        "retrying",
+    ];
 
-    private static readonly Fields States = new([.. Enumerable.Range(0, JobStates.Count).Select(state => ((JobState)state).Text())]);
+    private static readonly Fields States = new([
+        .. Enumerable.Range(0, JobStates.Count).Select(state => ((JobState)state).Text()),
+    ]);
 
     private readonly List<byte[]> _tags = [];
     private int _states;
@@ -44,13 +58,20 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 return state >= 0 ? null : $"Must be one of {States}.";
             case "tag":
                 _tags.Add(text.ToArray());
-                return FieldReading.CheckLength(text, limits.TagBytes) ?? (_tags.Count > limits.Tags ? $"Must have at most {limits.Tags} tags." : null);
-            case "type": return Keep(text, ContentField.Type.MaxBytes, out _type);
-            case "group": return Keep(text, limits.KeyBytes, out _group);
-            case "uniqueKey": return Keep(text, limits.KeyBytes, out _uniqueKey);
-            case "worker": return Keep(text, JobLimits.MaxWorkerBytes, out _worker);
-            case "createdAfter": return FieldReading.CheckTime(text, out _createdAfterMs);
-            case "createdBefore": return FieldReading.CheckTime(text, out _createdBeforeMs);
+                return FieldReading.CheckLength(text, limits.TagBytes)
+                    ?? (_tags.Count > limits.Tags ? $"Must have at most {limits.Tags} tags." : null);
+            case "type":
+                return Keep(text, ContentField.Type.MaxBytes, out _type);
+            case "group":
+                return Keep(text, limits.KeyBytes, out _group);
+            case "uniqueKey":
+                return Keep(text, limits.KeyBytes, out _uniqueKey);
+            case "worker":
+                return Keep(text, JobLimits.MaxWorkerBytes, out _worker);
+            case "createdAfter":
+                return FieldReading.CheckTime(text, out _createdAfterMs);
+            case "createdBefore":
+                return FieldReading.CheckTime(text, out _createdBeforeMs);
             case "retrying":
                 Retrying = text.SequenceEqual("true"u8);
                 return Retrying.Value || text.SequenceEqual("false"u8) ? null : "Must be true or false.";
@@ -60,19 +81,20 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     }
 
     /// <summary>Returns the filter with all criteria. Uses <see cref="RequestScratch.Content"/>.</summary>
-    public JobFilter ToFilter() => new()
-    {
-        Queue = Queue,
-        States = _states,
-        Type = _type,
-        Tags = EncodedTags(),
-        UniqueKey = _uniqueKey,
-        Worker = _worker,
-        CreatedAfterMs = _createdAfterMs,
-        CreatedBeforeMs = _createdBeforeMs,
-        Retrying = Retrying,
-        Group = _group,
-    };
+    public JobFilter ToFilter() =>
+        new()
+        {
+            Queue = Queue,
+            States = _states,
+            Type = _type,
+            Tags = EncodedTags(),
+            UniqueKey = _uniqueKey,
+            Worker = _worker,
+            CreatedAfterMs = _createdAfterMs,
+            CreatedBeforeMs = _createdBeforeMs,
+            Retrying = Retrying,
+            Group = _group,
+        };
 
     /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>
     public byte[] Encode()
@@ -90,11 +112,13 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
 
     private ReadOnlySpan<byte> EncodedTags()
     {
-        if (_tags.Count == 0) return default;
+        if (_tags.Count == 0)
+            return default;
         scratch.Content.Clear();
         var writer = new MessagePackWriter(scratch.Content);
         writer.WriteArrayHeader(_tags.Count);
-        foreach (byte[] tag in _tags) writer.WriteString(tag.AsSpan());
+        foreach (byte[] tag in _tags)
+            writer.WriteString(tag.AsSpan());
         return scratch.Content.WrittenSpan;
     }
 }

@@ -9,7 +9,12 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>Parses one job of an enqueue request. The result points into the body and the scratch buffers.</summary>
 /// <param name="traceParent">The request's trace context, or empty.</param>
 /// <param name="dependencies">Null if the jobs cannot have dependencies.</param>
-public sealed class JobParser(RequestLimits limits, RequestScratch scratch, ReadOnlyMemory<byte> traceParent, DependencyParser? dependencies = null)
+public sealed class JobParser(
+    RequestLimits limits,
+    RequestScratch scratch,
+    ReadOnlyMemory<byte> traceParent,
+    DependencyParser? dependencies = null
+)
 {
     private static readonly Fields UniqueNames = new("key", "until", "windowMs", "onConflict");
     private static readonly Fields UntilValues = new("leased", "finished", "window");
@@ -24,14 +29,32 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     /// <summary>All members of an enqueue request. <c>jobs</c> is allowed only at the top level.</summary>
     internal static readonly string[] Members =
     [
-        "jobs", "payload", "payloadBase64", "payloadBytes", "contentType", .. ContentField.All.Select(field => field.Name), "priority", "delayMs", "runAt",
-        "unique", "maxAttempts", "retry", "expireAfterMs", "keepMs", "keepDeadMs", "group", "limits", "timeoutMs", "dependsOn", "onDependencyFailure", "ref", "state", "error",
+        "jobs",
+        "payload",
+        "payloadBase64",
+        "payloadBytes",
+        "contentType",
+        .. ContentField.All.Select(field => field.Name),
+        "priority",
+        "delayMs",
+        "runAt",
+        "unique",
+        "maxAttempts",
+        "retry",
+        "expireAfterMs",
+        "keepMs",
+        "keepDeadMs",
+        "group",
+        "limits",
+        "timeoutMs",
+        "dependsOn",
+        "onDependencyFailure",
+        "ref",
+        "state",
+        "error",
     ];
 
-    public static Fields Names { get; } = new(Members)
-    {
-        Remark = "application data goes under \"payload\"; ",
-    };
+    public static Fields Names { get; } = new(Members) { Remark = "application data goes under \"payload\"; " };
 
     /// <summary>Null if the jobs cannot have dependencies.</summary>
     public DependencyParser? Dependencies => dependencies;
@@ -39,9 +62,11 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     /// <summary>Reads the reader's current value as a job. If errors are recorded, the job must not be used.</summary>
     public void Read(scoped ref ValueReader reader, ref JobSpec job)
     {
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
         Begin();
-        while (members.Next(ref reader, out string name)) ReadField(ref reader, ref job, name);
+        while (members.Next(ref reader, out string name))
+            ReadField(ref reader, ref job, name);
         Finish(ref job, members);
     }
 
@@ -59,30 +84,73 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     {
         switch (name)
         {
-            case "payload": ReadPayload(ref reader, ref job); break;
-            case "payloadBase64": ReadBase64(ref reader, ref job); break;
-            case "payloadBytes": ReadBytes(ref reader, ref job); break;
-            case "contentType": job.ContentType = FieldReading.String(ref reader, _errors, name, RequestLimits.ContentTypeBytes); break;
-            case "priority": job.Priority = (int?)FieldReading.Integer(ref reader, _errors, name, 0, JobLimits.MaxPriority); break;
-            case "delayMs": job.DelayMs = FieldReading.Duration(ref reader, _errors, name); break;
-            case "runAt": job.RunAtMs = FieldReading.Time(ref reader, _errors, name); break;
-            case "unique": ReadUnique(ref reader, ref job); break;
-            case "maxAttempts": job.MaxAttempts = (int?)FieldReading.Integer(ref reader, _errors, name, 1, RequestLimits.MaxAttempts); break;
-            case "retry": job.Retry = ReadRetry(ref reader); break;
-            case "expireAfterMs": job.ExpireAfterMs = FieldReading.Duration(ref reader, _errors, name, 1); break;
-            case "keepMs": job.KeepMs = FieldReading.Duration(ref reader, _errors, name); break;
-            case "keepDeadMs": job.KeepDeadMs = FieldReading.Duration(ref reader, _errors, name); break;
-            case "timeoutMs": job.TimeoutMs = FieldReading.Duration(ref reader, _errors, name, 1); break;
-            case "group": job.Group = FieldReading.String(ref reader, _errors, name, limits.KeyBytes); break;
-            case "limits": ReadLimits(ref reader, ref job, name); break;
-            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" when dependencies is null: RefuseEnqueueOnlyField(ref reader, name); break;
-            case "dependsOn" or "onDependencyFailure" or "ref": dependencies!.ReadField(ref reader, name); break;
-            case "state": job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null; break;
-            case "error":
-                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error)) job.Error = TextRules.Truncate(error, limits.ErrorBytes);
+            case "payload":
+                ReadPayload(ref reader, ref job);
                 break;
-            case "jobs": FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs."); break;
-            default: _content.Read(ref reader, ContentField.Named(name)!); break;
+            case "payloadBase64":
+                ReadBase64(ref reader, ref job);
+                break;
+            case "payloadBytes":
+                ReadBytes(ref reader, ref job);
+                break;
+            case "contentType":
+                job.ContentType = FieldReading.String(ref reader, _errors, name, RequestLimits.ContentTypeBytes);
+                break;
+            case "priority":
+                job.Priority = (int?)FieldReading.Integer(ref reader, _errors, name, 0, JobLimits.MaxPriority);
+                break;
+            case "delayMs":
+                job.DelayMs = FieldReading.Duration(ref reader, _errors, name);
+                break;
+            case "runAt":
+                job.RunAtMs = FieldReading.Time(ref reader, _errors, name);
+                break;
+            case "unique":
+                ReadUnique(ref reader, ref job);
+                break;
+            case "maxAttempts":
+                job.MaxAttempts = (int?)FieldReading.Integer(ref reader, _errors, name, 1, RequestLimits.MaxAttempts);
+                break;
+            case "retry":
+                job.Retry = ReadRetry(ref reader);
+                break;
+            case "expireAfterMs":
+                job.ExpireAfterMs = FieldReading.Duration(ref reader, _errors, name, 1);
+                break;
+            case "keepMs":
+                job.KeepMs = FieldReading.Duration(ref reader, _errors, name);
+                break;
+            case "keepDeadMs":
+                job.KeepDeadMs = FieldReading.Duration(ref reader, _errors, name);
+                break;
+            case "timeoutMs":
+                job.TimeoutMs = FieldReading.Duration(ref reader, _errors, name, 1);
+                break;
+            case "group":
+                job.Group = FieldReading.String(ref reader, _errors, name, limits.KeyBytes);
+                break;
+            case "limits":
+                ReadLimits(ref reader, ref job, name);
+                break;
+            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" when dependencies is null:
+                RefuseEnqueueOnlyField(ref reader, name);
+                break;
+            case "dependsOn" or "onDependencyFailure" or "ref":
+                dependencies!.ReadField(ref reader, name);
+                break;
+            case "state":
+                job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
+                break;
+            case "error":
+                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
+                    job.Error = TextRules.Truncate(error, limits.ErrorBytes);
+                break;
+            case "jobs":
+                FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs.");
+                break;
+            default:
+                _content.Read(ref reader, ContentField.Named(name)!);
+                break;
         }
     }
 
@@ -90,37 +158,49 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     public void Finish(ref JobSpec job, in ObjectMembers members)
     {
         bool hasBytes = members.Has("payloadBase64"u8) || members.Has("payloadBytes"u8);
-        if (hasBytes && members.Has("payload"u8)) _errors.Add("payload", "A job's payload is either JSON or bytes, not both.");
+        if (hasBytes && members.Has("payload"u8))
+            _errors.Add("payload", "A job's payload is either JSON or bytes, not both.");
         if (job.PayloadKind != PayloadKind.Bytes && !job.ContentType.IsEmpty)
             _errors.Add("contentType", "Is only allowed with payloadBase64; payload is always JSON.");
-        if (job.DelayMs is not null && job.RunAtMs is not null) _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
+        if (job.DelayMs is not null && job.RunAtMs is not null)
+            _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
         job.Content = _content.Finish();
-        if (dependencies is not null) job.DependsOn = dependencies.Finish();
-        if (!job.IsDead && !job.Error.IsEmpty) _errors.Add("error", "Is only allowed with \"state\": \"dead\".");
-        if (job.IsDead && !job.DependsOn.IsEmpty) _errors.Add("dependsOn", "A dead job cannot have dependencies.");
+        if (dependencies is not null)
+            job.DependsOn = dependencies.Finish();
+        if (!job.IsDead && !job.Error.IsEmpty)
+            _errors.Add("error", "Is only allowed with \"state\": \"dead\".");
+        if (job.IsDead && !job.DependsOn.IsEmpty)
+            _errors.Add("dependsOn", "A dead job cannot have dependencies.");
     }
 
     /// <summary>Reads the jitter as a fraction of the delay and returns it in millionths.</summary>
     public static int? ReadJitter(scoped ref ValueReader reader, RequestErrors errors, string? name)
     {
-        if (reader.TryTakeNull()) return null;
+        if (reader.TryTakeNull())
+            return null;
         bool isNumber = reader.TryTakeNumber(out double jitter);
-        if (isNumber && jitter is >= 0 and <= 10) return (int)Math.Round(jitter * 1_000_000);
+        if (isNumber && jitter is >= 0 and <= 10)
+            return (int)Math.Round(jitter * 1_000_000);
         errors.Add(name, "Must be a number from 0 to 10.");
-        if (!isNumber) reader.Skip();
+        if (!isNumber)
+            reader.Skip();
         return null;
     }
 
     /// <summary>Reads a retry policy. Omitted members take their default values.</summary>
     private RetryPolicy? ReadRetry(scoped ref ValueReader reader)
     {
-        if (reader.TryTakeNull() || !RetryNames.TryOpen(ref reader, _errors, "retry", out ObjectMembers members)) return null;
+        if (reader.TryTakeNull() || !RetryNames.TryOpen(ref reader, _errors, "retry", out ObjectMembers members))
+            return null;
         RetryPolicy policy = RetryPolicy.Default;
         while (members.Next(ref reader, out string name))
         {
             policy = name switch
             {
-                "backoff" => policy with { Backoff = (BackoffKind)(FieldReading.Choice(ref reader, _errors, name, Backoffs) ?? (int)policy.Backoff) },
+                "backoff" => policy with
+                {
+                    Backoff = (BackoffKind)(FieldReading.Choice(ref reader, _errors, name, Backoffs) ?? (int)policy.Backoff),
+                },
                 "baseMs" => policy with { BaseMs = FieldReading.Duration(ref reader, _errors, name) ?? policy.BaseMs },
                 "maxMs" => policy with { MaxMs = FieldReading.Duration(ref reader, _errors, name) ?? policy.MaxMs },
                 _ => policy with { JitterPpm = ReadJitter(ref reader, _errors, name) ?? policy.JitterPpm },
@@ -132,12 +212,14 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
 
     private void RefuseEnqueueOnlyField(scoped ref ValueReader reader, string name)
     {
-        if (!reader.TryTakeNull()) FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
+        if (!reader.TryTakeNull())
+            FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
     }
 
     private void ReadPayload(scoped ref ValueReader reader, ref JobSpec job)
     {
-        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull()) return;
+        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
+            return;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error))
         {
             FieldReading.Refuse(ref reader, _errors, "payload", Sentence(error));
@@ -156,7 +238,8 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
             return;
         }
 
-        if (!FieldReading.TryTakeText(ref reader, _errors, Name, out ReadOnlySpan<byte> text)) return;
+        if (!FieldReading.TryTakeText(ref reader, _errors, Name, out ReadOnlySpan<byte> text))
+            return;
         Span<byte> buffer = scratch.Payload.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length) + 1);
         if (Base64.DecodeFromUtf8(text, buffer, out _, out int written) != OperationStatus.Done)
         {
@@ -177,16 +260,23 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
             return;
         }
 
-        if (reader.TryTakeNull()) return;
-        if (reader.TryTakeBinary(out ReadOnlySpan<byte> bytes)) SetPayload(ref job, PayloadKind.Bytes, bytes, Name);
-        else FieldReading.Refuse(ref reader, _errors, Name, "Must be a bin.");
+        if (reader.TryTakeNull())
+            return;
+        if (reader.TryTakeBinary(out ReadOnlySpan<byte> bytes))
+            SetPayload(ref job, PayloadKind.Bytes, bytes, Name);
+        else
+            FieldReading.Refuse(ref reader, _errors, Name, "Must be a bin.");
     }
 
     private void SetPayload(ref JobSpec job, PayloadKind kind, ReadOnlySpan<byte> payload, string name)
     {
         if (payload.Length > limits.PayloadBytes)
         {
-            _errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {limits.PayloadBytes} bytes, but is {payload.Length}.");
+            _errors.Add(
+                ProblemCode.PayloadTooLarge,
+                name,
+                $"Must be at most {limits.PayloadBytes} bytes, but is {payload.Length}."
+            );
             return;
         }
 
@@ -197,16 +287,23 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
     /// <summary>Reads a list of distinct limit names.</summary>
     private void ReadLimits(scoped ref ValueReader reader, ref JobSpec job, string limits)
     {
-        if (reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, _errors, limits, 0, JobLimits.MaxLimits, out ArrayItems items)) return;
+        if (
+            reader.TryTakeNull() || !ArrayItems.TryOpen(ref reader, _errors, limits, 0, JobLimits.MaxLimits, out ArrayItems items)
+        )
+            return;
         var writer = new MessagePackWriter(scratch.Limits);
         writer.WriteArrayHeader(ushort.MaxValue);
         var seen = new HashSet<string>(StringComparer.Ordinal);
         while (items.Next(ref reader))
         {
-            if (!FieldReading.TryTakeText(ref reader, _errors, null, out ReadOnlySpan<byte> name)) continue;
-            if (!QueueName.IsValid(name)) _errors.Add("Must be 1 to 128 characters from A-Z a-z 0-9 . _ : -.");
-            else if (!seen.Add(Encoding.ASCII.GetString(name))) _errors.Add("Duplicate name.");
-            else writer.WriteString(name);
+            if (!FieldReading.TryTakeText(ref reader, _errors, null, out ReadOnlySpan<byte> name))
+                continue;
+            if (!QueueName.IsValid(name))
+                _errors.Add("Must be 1 to 128 characters from A-Z a-z 0-9 . _ : -.");
+            else if (!seen.Add(Encoding.ASCII.GetString(name)))
+                _errors.Add("Duplicate name.");
+            else
+                writer.WriteString(name);
         }
 
         MessagePackPatching.SetCount(scratch.Limits, 0, seen.Count);
@@ -215,7 +312,8 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
 
     private void ReadUnique(scoped ref ValueReader reader, ref JobSpec job)
     {
-        if (reader.TryTakeNull() || !UniqueNames.TryOpen(ref reader, _errors, "unique", out ObjectMembers members)) return;
+        if (reader.TryTakeNull() || !UniqueNames.TryOpen(ref reader, _errors, "unique", out ObjectMembers members))
+            return;
         int before = _errors.Count;
         long? window = null;
         job.UniqueUntil = UniqueUntil.Finished;
@@ -223,24 +321,38 @@ public sealed class JobParser(RequestLimits limits, RequestScratch scratch, Read
         {
             switch (name)
             {
-                case "key": job.UniqueKey = FieldReading.String(ref reader, _errors, name, limits.KeyBytes); break;
-                case "until": job.UniqueUntil = (UniqueUntil)(FieldReading.Choice(ref reader, _errors, name, UntilValues) ?? (int)UniqueUntil.Finished); break;
-                case "windowMs": window = FieldReading.Duration(ref reader, _errors, name, 1); break;
-                default: job.OnConflict = (ConflictChoice)(FieldReading.Choice(ref reader, _errors, name, ConflictValues) ?? 0); break;
+                case "key":
+                    job.UniqueKey = FieldReading.String(ref reader, _errors, name, limits.KeyBytes);
+                    break;
+                case "until":
+                    job.UniqueUntil = (UniqueUntil)(
+                        FieldReading.Choice(ref reader, _errors, name, UntilValues) ?? (int)UniqueUntil.Finished
+                    );
+                    break;
+                case "windowMs":
+                    window = FieldReading.Duration(ref reader, _errors, name, 1);
+                    break;
+                default:
+                    job.OnConflict = (ConflictChoice)(FieldReading.Choice(ref reader, _errors, name, ConflictValues) ?? 0);
+                    break;
             }
         }
 
         job.UniqueWindowMs = window ?? 0;
-        if (_errors.Count == before) CheckUnique(job, window);
+        if (_errors.Count == before)
+            CheckUnique(job, window);
     }
 
     private void CheckUnique(in JobSpec job, long? window)
     {
         bool isWindow = job.UniqueUntil == UniqueUntil.Window;
         _errors.Enter("unique");
-        if (job.UniqueKey.IsEmpty) _errors.Add("key", "Is required.");
-        if (isWindow && window is null) _errors.Add("windowMs", "Is required if until is \"window\".");
-        if (!isWindow && window is not null) _errors.Add("windowMs", "Is only allowed with \"until\": \"window\".");
+        if (job.UniqueKey.IsEmpty)
+            _errors.Add("key", "Is required.");
+        if (isWindow && window is null)
+            _errors.Add("windowMs", "Is required if until is \"window\".");
+        if (!isWindow && window is not null)
+            _errors.Add("windowMs", "Is only allowed with \"until\": \"window\".");
         _errors.Leave();
     }
 

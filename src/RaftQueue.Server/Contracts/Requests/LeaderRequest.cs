@@ -14,15 +14,23 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))
+            return;
         while (members.Next(ref reader, out string name))
         {
             long min = name == "to" ? 1 : 0;
-            if (FieldReading.Integer(ref reader, scratch.Errors, name, min, name == "to" ? int.MaxValue : shards - 1) is not { } number) continue;
-            if (name == "to") To = new NodeId((int)number);
-            else Shard = new ShardId((ushort)number);
+            if (
+                FieldReading.Integer(ref reader, scratch.Errors, name, min, name == "to" ? int.MaxValue : shards - 1)
+                is not { } number
+            )
+                continue;
+            if (name == "to")
+                To = new NodeId((int)number);
+            else
+                Shard = new ShardId((ushort)number);
         }
 
-        if (!scratch.Errors.Any && To.IsNone) scratch.Errors.Add("to", "Is required: the id of the node that should become the leader.");
+        if (!scratch.Errors.Any && To.IsNone)
+            scratch.Errors.Add("to", "Is required: the id of the node that should become the leader.");
     }
 }

@@ -7,7 +7,9 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>The body of a lease request.</summary>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, int shards, IdempotencyKey? key) : BodyRequest, IDisposable
+public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, int shards, IdempotencyKey? key)
+    : BodyRequest,
+        IDisposable
 {
     private static readonly Fields Names = new("queues", "maxJobs", "leaseMs", "waitMs", "worker", "pullAheadMs", "finish");
     private const int MaxWeight = 1_000_000;
@@ -32,31 +34,38 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
-        while (members.Next(ref reader, out string name)) ReadField(ref reader, name);
-        if (!members.Has("queues"u8)) _errors.Add("queues", "Is required: the names of the queues to lease from.");
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
+        while (members.Next(ref reader, out string name))
+            ReadField(ref reader, name);
+        if (!members.Has("queues"u8))
+            _errors.Add("queues", "Is required: the names of the queues to lease from.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
-            _errors.Add("queues", "A lease request with an Idempotency-Key may only list queues of one shard. List fewer queues or omit the key.");
+            _errors.Add(
+                "queues",
+                "A lease request with an Idempotency-Key may only list queues of one shard. List fewer queues or omit the key."
+            );
     }
 
     /// <summary>
     /// Converts the request to a lease order. The response holds at most <paramref name="maxBytes"/> of jobs, or a single larger
     /// job.
     /// </summary>
-    public LeaseParameters ToOrder(int maxBytes, long waitMs) => new()
-    {
-        Queues = _queues,
-        Weights = _weights,
-        MaxJobs = _maxJobs,
-        MaxBytes = maxBytes,
-        LeaseMs = _leaseMs,
-        WaitMs = waitMs,
-        PullAheadMs = _pullAheadMs,
-        Worker = _worker,
-        Finish = [.. (Finish ?? []).Select(tokens => tokens.Batch)],
-        Key = key,
-        FinishKey = _finishKey,
-    };
+    public LeaseParameters ToOrder(int maxBytes, long waitMs) =>
+        new()
+        {
+            Queues = _queues,
+            Weights = _weights,
+            MaxJobs = _maxJobs,
+            MaxBytes = maxBytes,
+            LeaseMs = _leaseMs,
+            WaitMs = waitMs,
+            PullAheadMs = _pullAheadMs,
+            Worker = _worker,
+            Finish = [.. (Finish ?? []).Select(tokens => tokens.Batch)],
+            Key = key,
+            FinishKey = _finishKey,
+        };
 
     public void Dispose() => _finish?.ForEach(list => list.Dispose());
 
@@ -64,72 +73,109 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     {
         switch (name)
         {
-            case "queues": ReadQueues(ref reader, name); break;
-            case "maxJobs": _maxJobs = (int)(FieldReading.Integer(ref reader, _errors, name, 1, limits.LeaseJobs) ?? 1); break;
-            case "leaseMs": _leaseMs = FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs); break;
-            case "waitMs": WaitMs = FieldReading.Integer(ref reader, _errors, name, 0, limits.WaitMs) ?? 0; break;
-            case "worker": _worker = FieldReading.String(ref reader, _errors, name, limits.KeyBytes).ToArray(); break;
-            case "pullAheadMs": _pullAheadMs = FieldReading.Duration(ref reader, _errors, name) ?? 0; break;
-            default: ReadFinish(ref reader, name); break;
+            case "queues":
+                ReadQueues(ref reader, name);
+                break;
+            case "maxJobs":
+                _maxJobs = (int)(FieldReading.Integer(ref reader, _errors, name, 1, limits.LeaseJobs) ?? 1);
+                break;
+            case "leaseMs":
+                _leaseMs = FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
+                break;
+            case "waitMs":
+                WaitMs = FieldReading.Integer(ref reader, _errors, name, 0, limits.WaitMs) ?? 0;
+                break;
+            case "worker":
+                _worker = FieldReading.String(ref reader, _errors, name, limits.KeyBytes).ToArray();
+                break;
+            case "pullAheadMs":
+                _pullAheadMs = FieldReading.Duration(ref reader, _errors, name) ?? 0;
+                break;
+            default:
+                ReadFinish(ref reader, name);
+                break;
         }
     }
 
     private void ReadFinish(scoped ref ValueReader reader, string name)
     {
-        if (reader.TryTakeNull()) return;
+        if (reader.TryTakeNull())
+            return;
         _finishKey = key?.WithBody(reader.Peek());
-        if (!FinishNames.TryOpen(ref reader, _errors, name, out ObjectMembers members)) return;
+        if (!FinishNames.TryOpen(ref reader, _errors, name, out ObjectMembers members))
+            return;
         _finish = [];
         while (members.Next(ref reader, out string list))
         {
-            if (reader.TryTakeNull()) continue;
-            CommandType verb = list switch { "acks" => CommandType.Ack, "nacks" => CommandType.Nack, _ => CommandType.Reschedule };
+            if (reader.TryTakeNull())
+                continue;
+            CommandType verb = list switch
+            {
+                "acks" => CommandType.Ack,
+                "nacks" => CommandType.Nack,
+                _ => CommandType.Reschedule,
+            };
             var tokens = new TokensRequest(limits, scratch, verb, shards, _finishKey?.Part(verb));
             _finish.Add(tokens);
             tokens.ReadList(ref reader, list, min: 0);
         }
 
         Finish = _finish.FindAll(list => list.Items.Count > 0);
-        if (_finish.Sum(list => list.Items.Count) > limits.Tokens) _errors.Add(name, $"Must have at most {limits.Tokens} tokens in total.");
+        if (_finish.Sum(list => list.Items.Count) > limits.Tokens)
+            _errors.Add(name, $"Must have at most {limits.Tokens} tokens in total.");
     }
 
     private void ReadQueues(scoped ref ValueReader reader, string name)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, RequestLimits.LeaseQueues, out ArrayItems items)) return;
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, RequestLimits.LeaseQueues, out ArrayItems items))
+            return;
         while (items.Next(ref reader))
         {
             bool hasWeight = reader.Kind == ValueKind.Object;
-            if (items.Count == 1 && hasWeight) _weights = [];
-            if (hasWeight != _weights is not null) FieldReading.Refuse(ref reader, _errors, null, "Either all queues must have a weight or none.");
-            else if (hasWeight) ReadWeighted(ref reader);
-            else if (reader.TryTakeString(out ReadOnlySpan<byte> queue)) AddQueue(null, queue);
-            else FieldReading.Refuse(ref reader, _errors, null, "Must be a string, or an object with name and weight.");
+            if (items.Count == 1 && hasWeight)
+                _weights = [];
+            if (hasWeight != _weights is not null)
+                FieldReading.Refuse(ref reader, _errors, null, "Either all queues must have a weight or none.");
+            else if (hasWeight)
+                ReadWeighted(ref reader);
+            else if (reader.TryTakeString(out ReadOnlySpan<byte> queue))
+                AddQueue(null, queue);
+            else
+                FieldReading.Refuse(ref reader, _errors, null, "Must be a string, or an object with name and weight.");
         }
     }
 
     private void ReadWeighted(scoped ref ValueReader reader)
     {
-        if (!QueueNames.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
+        if (!QueueNames.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
         int before = _errors.Count;
         int count = _queues.Count;
         long? weight = null;
         while (members.Next(ref reader, out string member))
         {
-            if (member == "weight") weight = FieldReading.Integer(ref reader, _errors, member, 1, MaxWeight);
-            else if (FieldReading.TryTakeText(ref reader, _errors, member, out ReadOnlySpan<byte> queue)) AddQueue(member, queue);
+            if (member == "weight")
+                weight = FieldReading.Integer(ref reader, _errors, member, 1, MaxWeight);
+            else if (FieldReading.TryTakeText(ref reader, _errors, member, out ReadOnlySpan<byte> queue))
+                AddQueue(member, queue);
         }
 
-        if (_errors.Count == before && _queues.Count == count) _errors.Add("name", "Is required.");
-        if (_errors.Count == before && weight is null) _errors.Add("weight", "Is required.");
+        if (_errors.Count == before && _queues.Count == count)
+            _errors.Add("name", "Is required.");
+        if (_errors.Count == before && weight is null)
+            _errors.Add("weight", "Is required.");
         _weights!.Add((int)(weight ?? 1));
     }
 
     private void AddQueue(string? member, ReadOnlySpan<byte> name)
     {
         byte[] queue = name.ToArray();
-        if (!QueueName.IsValid(queue)) _errors.Add(member, NameRule);
-        else if (_queues.Exists(other => other.AsSpan().SequenceEqual(queue))) _errors.Add(member, $"\"{Encoding.UTF8.GetString(queue)}\" is listed twice.");
-        else _queues.Add(queue);
+        if (!QueueName.IsValid(queue))
+            _errors.Add(member, NameRule);
+        else if (_queues.Exists(other => other.AsSpan().SequenceEqual(queue)))
+            _errors.Add(member, $"\"{Encoding.UTF8.GetString(queue)}\" is listed twice.");
+        else
+            _queues.Add(queue);
     }
 
     /// <summary>The error message for an invalid queue name.</summary>

@@ -14,35 +14,51 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, errors, null, out ObjectMembers members))
+            return;
         while (members.Next(ref reader, out string name))
         {
             switch (name)
             {
-                case "concurrency": Limit = Limit with { Concurrency = FieldReading.Integer(ref reader, errors, name, 0, MaxJobs) }; break;
-                case "rate": Limit = Limit with { Rate = ReadRate(ref reader) }; break;
-                default: Limit = Limit with { IsClusterWide = FieldReading.Choice(ref reader, errors, name, Scopes) == 1 }; break;
+                case "concurrency":
+                    Limit = Limit with { Concurrency = FieldReading.Integer(ref reader, errors, name, 0, MaxJobs) };
+                    break;
+                case "rate":
+                    Limit = Limit with { Rate = ReadRate(ref reader) };
+                    break;
+                default:
+                    Limit = Limit with { IsClusterWide = FieldReading.Choice(ref reader, errors, name, Scopes) == 1 };
+                    break;
             }
         }
 
-        if (!errors.Any && Limit is { Concurrency: null, Rate: null }) errors.Add("Must have concurrency, rate or both.");
+        if (!errors.Any && Limit is { Concurrency: null, Rate: null })
+            errors.Add("Must have concurrency, rate or both.");
     }
 
     private RateLimit? ReadRate(scoped ref ValueReader reader)
     {
-        if (reader.TryTakeNull() || !QueueSettingsRequest.RateNames.TryOpen(ref reader, errors, "rate", out ObjectMembers members)) return null;
+        if (
+            reader.TryTakeNull() || !QueueSettingsRequest.RateNames.TryOpen(ref reader, errors, "rate", out ObjectMembers members)
+        )
+            return null;
         long? permits = null;
         long? perMs = null;
         long? burst = null;
         while (members.Next(ref reader, out string name))
         {
-            if (name == "perMs") perMs = FieldReading.Duration(ref reader, errors, name, 1);
-            else if (name == "permits") permits = FieldReading.Integer(ref reader, errors, name, 1, RateLimit.MaxPermits);
-            else burst = FieldReading.Integer(ref reader, errors, name, 1, RateLimit.MaxPermits);
+            if (name == "perMs")
+                perMs = FieldReading.Duration(ref reader, errors, name, 1);
+            else if (name == "permits")
+                permits = FieldReading.Integer(ref reader, errors, name, 1, RateLimit.MaxPermits);
+            else
+                burst = FieldReading.Integer(ref reader, errors, name, 1, RateLimit.MaxPermits);
         }
 
-        if (permits is { } permitCount && perMs is { } span) return new RateLimit(permitCount, span, burst ?? Math.Max(1, permitCount / 10));
-        if (!errors.Any) errors.Add("rate", "Must have permits and perMs.");
+        if (permits is { } permitCount && perMs is { } span)
+            return new RateLimit(permitCount, span, burst ?? Math.Max(1, permitCount / 10));
+        if (!errors.Any)
+            errors.Add("rate", "Must have permits and perMs.");
         return null;
     }
 }

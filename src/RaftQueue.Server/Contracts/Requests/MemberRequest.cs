@@ -18,26 +18,36 @@ public sealed class MemberRequest(RequestScratch scratch) : BodyRequest
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))
+            return;
         while (members.Next(ref reader, out string name))
         {
-            if (name == "id") Id = new NodeId((int)(FieldReading.Integer(ref reader, scratch.Errors, name, 1, int.MaxValue) ?? 0));
-            else if (name == "peer") Peer = Address(ref reader, name, SettingsReader.IsHostAndPort, SettingsReader.PeerRule);
-            else Http = Address(ref reader, name, SettingsReader.IsHttpUrl, SettingsReader.HttpRule).TrimEnd('/');
+            if (name == "id")
+                Id = new NodeId((int)(FieldReading.Integer(ref reader, scratch.Errors, name, 1, int.MaxValue) ?? 0));
+            else if (name == "peer")
+                Peer = Address(ref reader, name, SettingsReader.IsHostAndPort, SettingsReader.PeerRule);
+            else
+                Http = Address(ref reader, name, SettingsReader.IsHttpUrl, SettingsReader.HttpRule).TrimEnd('/');
         }
 
-        if (scratch.Errors.Any) return;
-        if (Id.IsNone) scratch.Errors.Add("id", "Is required: the NodeId of the new node.");
-        if (Peer.Length == 0) scratch.Errors.Add("peer", "Is required: the address at which other nodes reach the new node, such as node4:9090.");
-        if (Http.Length == 0) scratch.Errors.Add("http", "Is required: the URL at which clients reach the new node, such as http://node4:8080.");
+        if (scratch.Errors.Any)
+            return;
+        if (Id.IsNone)
+            scratch.Errors.Add("id", "Is required: the NodeId of the new node.");
+        if (Peer.Length == 0)
+            scratch.Errors.Add("peer", "Is required: the address at which other nodes reach the new node, such as node4:9090.");
+        if (Http.Length == 0)
+            scratch.Errors.Add("http", "Is required: the URL at which clients reach the new node, such as http://node4:8080.");
     }
 
     private string Address(scoped ref ValueReader reader, string name, Predicate<string> isValid, string rule)
     {
         ReadOnlySpan<byte> text = FieldReading.String(ref reader, scratch.Errors, name, MaxAddressBytes);
-        if (text.IsEmpty) return "";
+        if (text.IsEmpty)
+            return "";
         string address = Encoding.UTF8.GetString(text);
-        if (!isValid(address)) scratch.Errors.Add(name, $"Must be {rule}.");
+        if (!isValid(address))
+            scratch.Errors.Add(name, $"Must be {rule}.");
         return address;
     }
 }

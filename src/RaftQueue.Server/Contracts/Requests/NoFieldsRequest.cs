@@ -7,6 +7,7 @@ public sealed class NoFieldsRequest(RequestScratch scratch) : BodyRequest
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members)) members.Next(ref reader, out _);
+        if (Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))
+            members.Next(ref reader, out _);
     }
 }

@@ -11,19 +11,41 @@ namespace RaftQueue.Server.Contracts;
 /// </summary>
 /// <param name="queue">A valid queue name.</param>
 /// <param name="replaceAll">True for PUT, false for PATCH.</param>
-public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch scratch, byte[] queue, bool replaceAll) : BodyRequest
+public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch scratch, byte[] queue, bool replaceAll)
+    : BodyRequest
 {
     private const long MaxKeepFinished = 1_000_000_000;
     private const long MaxJobs = 1_000_000_000; // upper bound for concurrency and maxJobs
     private const int MaxPointerBytes = 256;
 
     private static readonly Fields Names = new(
-        "defaults", "uniqueBy", "keepFinished", "maxJobs", "onFull", "concurrency", "rate", "groupConcurrency", "deadLetterQueue");
+        "defaults",
+        "uniqueBy",
+        "keepFinished",
+        "maxJobs",
+        "onFull",
+        "concurrency",
+        "rate",
+        "groupConcurrency",
+        "deadLetterQueue"
+    );
 
-    private static readonly Fields DefaultNames = new(
-    [
-        .. ContentField.All.Select(field => field.Name), "priority", "delayMs", "maxAttempts", "retry", "expireAfterMs", "keepMs", "keepDeadMs", "leaseMs",
-        "contentType", "group", "limits", "timeoutMs", "onDependencyFailure", "runAt",
+    private static readonly Fields DefaultNames = new([
+        .. ContentField.All.Select(field => field.Name),
+        "priority",
+        "delayMs",
+        "maxAttempts",
+        "retry",
+        "expireAfterMs",
+        "keepMs",
+        "keepDeadMs",
+        "leaseMs",
+        "contentType",
+        "group",
+        "limits",
+        "timeoutMs",
+        "onDependencyFailure",
+        "runAt",
     ]);
 
     private static readonly Fields WhenFull = new("reject", "wait");
@@ -36,76 +58,112 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     public override void Read(scoped ref ValueReader reader)
     {
         ValueReader settings = reader;
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
-        while (members.Next(ref reader, out string name)) CheckSetting(ref reader, name);
-        if (_errors.Any) return;
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
+        while (members.Next(ref reader, out string name))
+            CheckSetting(ref reader, name);
+        if (_errors.Any)
+            return;
         scratch.Payload.Clear();
         Copy(ref settings, new MessagePackWriter(scratch.Payload));
-        if (scratch.Payload.Length > JobLimits.MaxSettingsBytes) _errors.Add("The settings are too large.");
+        if (scratch.Payload.Length > JobLimits.MaxSettingsBytes)
+            _errors.Add("The settings are too large.");
         scratch.Command.Clear();
         PutQueueCommand.Write(new MessagePackWriter(scratch.Command), default, queue, replaceAll, scratch.Payload.WrittenSpan);
     }
 
     private void CheckSetting(scoped ref ValueReader reader, string name)
     {
-        if (reader.TryTakeNull()) return;
+        if (reader.TryTakeNull())
+            return;
         switch (name)
         {
-            case "defaults": CheckDefaults(ref reader, name); break;
-            case "uniqueBy": CheckUniqueBy(ref reader, name); break;
-            case "keepFinished": FieldReading.Integer(ref reader, _errors, name, 0, MaxKeepFinished); break;
-            case "concurrency" or "maxJobs": FieldReading.Integer(ref reader, _errors, name, 1, MaxJobs); break;
-            case "groupConcurrency": FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency); break;
-            case "onFull": FieldReading.Choice(ref reader, _errors, name, WhenFull); break;
-            case "rate": CheckRate(ref reader, name); break;
-            case "deadLetterQueue": CheckDeadLetterQueue(ref reader, name); break;
-            default: FieldReading.NotImplemented(ref reader, _errors, name); break;
+            case "defaults":
+                CheckDefaults(ref reader, name);
+                break;
+            case "uniqueBy":
+                CheckUniqueBy(ref reader, name);
+                break;
+            case "keepFinished":
+                FieldReading.Integer(ref reader, _errors, name, 0, MaxKeepFinished);
+                break;
+            case "concurrency" or "maxJobs":
+                FieldReading.Integer(ref reader, _errors, name, 1, MaxJobs);
+                break;
+            case "groupConcurrency":
+                FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency);
+                break;
+            case "onFull":
+                FieldReading.Choice(ref reader, _errors, name, WhenFull);
+                break;
+            case "rate":
+                CheckRate(ref reader, name);
+                break;
+            case "deadLetterQueue":
+                CheckDeadLetterQueue(ref reader, name);
+                break;
+            default:
+                FieldReading.NotImplemented(ref reader, _errors, name);
+                break;
         }
     }
 
     private void CheckDeadLetterQueue(scoped ref ValueReader reader, string name)
     {
         ReadOnlySpan<byte> deadLetterQueue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength);
-        if (deadLetterQueue.IsEmpty) return;
-        if (!QueueName.IsValid(deadLetterQueue)) _errors.Add(name, $"{LeaseRequest.NameRule}.");
-        else if (deadLetterQueue.SequenceEqual(queue)) _errors.Add(name, "Must be a different queue, because dead jobs would otherwise return to this one.");
+        if (deadLetterQueue.IsEmpty)
+            return;
+        if (!QueueName.IsValid(deadLetterQueue))
+            _errors.Add(name, $"{LeaseRequest.NameRule}.");
+        else if (deadLetterQueue.SequenceEqual(queue))
+            _errors.Add(name, "Must be a different queue, because dead jobs would otherwise return to this one.");
     }
 
     private void CheckRate(scoped ref ValueReader reader, string rate)
     {
-        if (!RateNames.TryOpen(ref reader, _errors, rate, out ObjectMembers members)) return;
+        if (!RateNames.TryOpen(ref reader, _errors, rate, out ObjectMembers members))
+            return;
         while (members.Next(ref reader, out string name))
         {
-            if (name == "perMs") FieldReading.Duration(ref reader, _errors, name, 1);
-            else FieldReading.Integer(ref reader, _errors, name, 1, RateLimit.MaxPermits);
+            if (name == "perMs")
+                FieldReading.Duration(ref reader, _errors, name, 1);
+            else
+                FieldReading.Integer(ref reader, _errors, name, 1, RateLimit.MaxPermits);
         }
 
         // A PATCH may omit values that are already set.
-        if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8))) _errors.Add(rate, "Must have permits and perMs.");
+        if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8)))
+            _errors.Add(rate, "Must have permits and perMs.");
     }
 
     /// <summary>Validates each default with the rules of the corresponding job field.</summary>
     private void CheckDefaults(scoped ref ValueReader reader, string defaults)
     {
-        if (!DefaultNames.TryOpen(ref reader, _errors, defaults, out ObjectMembers members)) return;
+        if (!DefaultNames.TryOpen(ref reader, _errors, defaults, out ObjectMembers members))
+            return;
         var parser = new JobParser(limits, scratch, default);
         var job = new JobSpec();
         parser.Begin();
         while (members.Next(ref reader, out string name))
         {
-            if (name == "leaseMs") FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
-            else if (name is "runAt" or "onDependencyFailure") FieldReading.NotImplemented(ref reader, _errors, name);
-            else parser.ReadField(ref reader, ref job, name);
+            if (name == "leaseMs")
+                FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
+            else if (name is "runAt" or "onDependencyFailure")
+                FieldReading.NotImplemented(ref reader, _errors, name);
+            else
+                parser.ReadField(ref reader, ref job, name);
         }
     }
 
     private void CheckUniqueBy(scoped ref ValueReader reader, string name)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxUniquePointers, out ArrayItems items)) return;
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxUniquePointers, out ArrayItems items))
+            return;
         while (items.Next(ref reader))
         {
             bool isText = reader.TryTakeString(out ReadOnlySpan<byte> pointer);
-            if (!isText) reader.Skip();
+            if (!isText)
+                reader.Skip();
             if (!isText || pointer.Length > MaxPointerBytes || !IsPointer(pointer))
                 _errors.Add($"Must be an RFC 6901 JSON pointer of at most {MaxPointerBytes} bytes, such as /customerId.");
         }
@@ -113,10 +171,12 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     private static bool IsPointer(ReadOnlySpan<byte> pointer)
     {
-        if (!pointer.IsEmpty && pointer[0] != '/') return false;
+        if (!pointer.IsEmpty && pointer[0] != '/')
+            return false;
         for (int i = 0; i < pointer.Length; i++)
         {
-            if (pointer[i] == '~' && (i + 1 == pointer.Length || pointer[i + 1] is not ((byte)'0' or (byte)'1'))) return false;
+            if (pointer[i] == '~' && (i + 1 == pointer.Length || pointer[i + 1] is not ((byte)'0' or (byte)'1')))
+                return false;
         }
 
         return true;
@@ -138,13 +198,15 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         else if (reader.TryOpenArray(out int left))
         {
             writer.WriteArrayHeader(ushort.MaxValue);
-            for (; reader.NextItem(ref left); count++) Copy(ref reader, writer);
+            for (; reader.NextItem(ref left); count++)
+                Copy(ref reader, writer);
             MessagePackPatching.SetCount(scratch.Payload, header, count);
         }
         else if (reader.TryOpenObject(out left))
         {
             writer.WriteMapHeader(ushort.MaxValue);
-            for (; reader.NextMember(ref left, out ReadOnlySpan<byte> name); count++) CopyMember(ref reader, writer, name);
+            for (; reader.NextMember(ref left, out ReadOnlySpan<byte> name); count++)
+                CopyMember(ref reader, writer, name);
             MessagePackPatching.SetCount(scratch.Payload, header, count);
         }
         else
@@ -159,7 +221,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         // A header may also have this name, but its value is a string.
         bool isJitter = name.SequenceEqual("jitter"u8) && reader.Kind != ValueKind.String;
         writer.WriteString(isJitter ? "jitterPpm"u8 : name);
-        if (isJitter && JobParser.ReadJitter(ref reader, _errors, null) is { } millionths) writer.WriteInt64(millionths);
-        else Copy(ref reader, writer);
+        if (isJitter && JobParser.ReadJitter(ref reader, _errors, null) is { } millionths)
+            writer.WriteInt64(millionths);
+        else
+            Copy(ref reader, writer);
     }
 }

@@ -27,19 +27,32 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
+        if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
         ReadOnlySpan<byte> text = "{}"u8;
         var job = new JobSpec();
         while (members.Next(ref reader, out string name))
         {
             switch (name)
             {
-                case "cron": _cron = Text(ref reader, name); break;
-                case "timeZone": _zone = Text(ref reader, name); break;
-                case "everyMs": _everyMs = FieldReading.Duration(ref reader, _errors, name, ScheduleSpec.MinEveryMs); break;
-                case "queue": Queue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength).ToArray(); break;
-                case "missed": _missed = (MissedChoice)(FieldReading.Choice(ref reader, _errors, name, MissedWords) ?? 0); break;
-                case "overlap": _skipsOverlap = FieldReading.Choice(ref reader, _errors, name, OverlapWords) == 1; break;
+                case "cron":
+                    _cron = Text(ref reader, name);
+                    break;
+                case "timeZone":
+                    _zone = Text(ref reader, name);
+                    break;
+                case "everyMs":
+                    _everyMs = FieldReading.Duration(ref reader, _errors, name, ScheduleSpec.MinEveryMs);
+                    break;
+                case "queue":
+                    Queue = FieldReading.String(ref reader, _errors, name, QueueName.MaxLength).ToArray();
+                    break;
+                case "missed":
+                    _missed = (MissedChoice)(FieldReading.Choice(ref reader, _errors, name, MissedWords) ?? 0);
+                    break;
+                case "overlap":
+                    _skipsOverlap = FieldReading.Choice(ref reader, _errors, name, OverlapWords) == 1;
+                    break;
                 default:
                     text = reader.Peek();
                     ReadJob(ref reader, ref job, name);
@@ -47,10 +60,14 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             }
         }
 
-        if (!_errors.Any && !members.Has("queue"u8)) _errors.Add("queue", "Is required: the queue that receives the jobs.");
-        else if (!_errors.Any && !QueueName.IsValid(Queue)) _errors.Add("queue", $"{LeaseRequest.NameRule}.");
-        if (!_errors.Any) CheckTimes();
-        if (!_errors.Any) Write(text, job);
+        if (!_errors.Any && !members.Has("queue"u8))
+            _errors.Add("queue", "Is required: the queue that receives the jobs.");
+        else if (!_errors.Any && !QueueName.IsValid(Queue))
+            _errors.Add("queue", $"{LeaseRequest.NameRule}.");
+        if (!_errors.Any)
+            CheckTimes();
+        if (!_errors.Any)
+            Write(text, job);
     }
 
     private string? Text(scoped ref ValueReader reader, string name)
@@ -61,13 +78,21 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
 
     private void ReadJob(scoped ref ValueReader reader, ref JobSpec job, string name)
     {
-        if (!JobParser.Names.TryOpen(ref reader, _errors, name, out ObjectMembers members)) return;
+        if (!JobParser.Names.TryOpen(ref reader, _errors, name, out ObjectMembers members))
+            return;
         var parser = new JobParser(limits, scratch, default);
         parser.Begin();
         while (members.Next(ref reader, out string field))
         {
-            if (field == "runAt") FieldReading.Refuse(ref reader, _errors, field, "Is not allowed, because the schedule determines when its jobs run.");
-            else parser.ReadField(ref reader, ref job, field);
+            if (field == "runAt")
+                FieldReading.Refuse(
+                    ref reader,
+                    _errors,
+                    field,
+                    "Is not allowed, because the schedule determines when its jobs run."
+                );
+            else
+                parser.ReadField(ref reader, ref job, field);
         }
 
         _errors.Enter(name);
@@ -79,8 +104,10 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     {
         if (_cron is null)
         {
-            if (_everyMs is null) _errors.Add("cron", "A schedule requires either cron, such as \"0 5 * * *\", or everyMs.");
-            else if (_zone is not null) _errors.Add("timeZone", "Is only allowed with cron; everyMs does not depend on a time zone.");
+            if (_everyMs is null)
+                _errors.Add("cron", "A schedule requires either cron, such as \"0 5 * * *\", or everyMs.");
+            else if (_zone is not null)
+                _errors.Add("timeZone", "Is only allowed with cron; everyMs does not depend on a time zone.");
         }
         else if (_everyMs is not null)
         {
@@ -118,6 +145,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         };
         scratch.Command.Clear();
         PutScheduleCommand.Write(new MessagePackWriter(scratch.Command), default, schedule, spec);
-        if (scratch.Command.Length > JobLimits.MaxScheduleBytes) _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
+        if (scratch.Command.Length > JobLimits.MaxScheduleBytes)
+            _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
     }
 }

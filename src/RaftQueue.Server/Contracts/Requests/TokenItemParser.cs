@@ -15,7 +15,17 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         [CommandType.Nack] = new("token", "error", "delayMs", "dead", "then"),
         [CommandType.Extend] = new("token", "leaseMs", "progress"),
         [CommandType.Release] = new("token", "delayMs"),
-        [CommandType.Reschedule] = new("token", "delayMs", "runAt", "payload", "payloadBase64", "payloadBytes", "contentType", "priority", "then"),
+        [CommandType.Reschedule] = new(
+            "token",
+            "delayMs",
+            "runAt",
+            "payload",
+            "payloadBase64",
+            "payloadBytes",
+            "contentType",
+            "priority",
+            "then"
+        ),
     };
 
     private readonly RequestErrors _errors = scratch.Errors;
@@ -42,14 +52,19 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     public bool Read(scoped ref ValueReader reader, ref Draft draft)
     {
         int before = _errors.Count;
-        if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members)) return false;
+        if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return false;
         scratch.Payload.Clear();
         _values.Clear();
-        while (members.Next(ref reader, out string name)) ReadField(ref reader, ref draft, name);
-        if (!members.Has("token"u8)) _errors.Add("token", "Is required.");
+        while (members.Next(ref reader, out string name))
+            ReadField(ref reader, ref draft, name);
+        if (!members.Has("token"u8))
+            _errors.Add("token", "Is required.");
         ValidateItem(ref draft);
-        if (_values.Any && draft.Refusal is null) draft.Refusal = Problem.Invalid(_values);
-        if (draft.Refusal is { } refusal) draft.Refusal = Intern(refusal);
+        if (_values.Any && draft.Refusal is null)
+            draft.Refusal = Problem.Invalid(_values);
+        if (draft.Refusal is { } refusal)
+            draft.Refusal = Intern(refusal);
         return _errors.Count == before;
     }
 
@@ -62,7 +77,8 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     private Problem Intern(Problem refusal)
     {
         _refusals ??= [];
-        if (_refusals.TryGetValue(refusal.Detail, out Problem? known)) return known;
+        if (_refusals.TryGetValue(refusal.Detail, out Problem? known))
+            return known;
         return _refusals[refusal.Detail] = new Problem(refusal.Code, refusal.Detail);
     }
 
@@ -77,41 +93,58 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         switch (name)
         {
             case "token":
-                if (!FieldReading.TryTakeText(ref reader, _errors, name, out draft.Token)) _errors.Add(name, "Must be a string.");
-                else if (draft.Token.Length > MaxTokenBytes) _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
+                if (!FieldReading.TryTakeText(ref reader, _errors, name, out draft.Token))
+                    _errors.Add(name, "Must be a string.");
+                else if (draft.Token.Length > MaxTokenBytes)
+                    _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
                 break;
-            case "result": ReadJson(ref reader, ref draft, name, limits.ResultBytes); break;
-            case "progress": ReadJson(ref reader, ref draft, name, limits.ProgressBytes); break;
+            case "result":
+                ReadJson(ref reader, ref draft, name, limits.ResultBytes);
+                break;
+            case "progress":
+                ReadJson(ref reader, ref draft, name, limits.ProgressBytes);
+                break;
             case "error":
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
-            case "dead": draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false; break;
+            case "dead":
+                draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
             case "leaseMs":
                 draft.Update.LeaseMs = FieldReading.Integer(ref reader, _values, name, limits.MinLeaseMs, limits.MaxLeaseMs);
                 break;
-            case "delayMs": draft.Update.Job.DelayMs = FieldReading.Duration(ref reader, _values, name); break;
-            case "runAt": draft.Update.Job.RunAtMs = FieldReading.Time(ref reader, _values, name); break;
+            case "delayMs":
+                draft.Update.Job.DelayMs = FieldReading.Duration(ref reader, _values, name);
+                break;
+            case "runAt":
+                draft.Update.Job.RunAtMs = FieldReading.Time(ref reader, _values, name);
+                break;
             case "then":
                 _followUps ??= new FollowUpParser(limits, shards);
                 draft.Update.FollowUps = _followUps.Read(ref reader);
-                if (_followUps.Errors.Any) draft.Refusal = Problem.Invalid(_followUps.Errors);
+                if (_followUps.Errors.Any)
+                    draft.Refusal = Problem.Invalid(_followUps.Errors);
                 break;
             case "priority":
                 draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);
                 break;
-            default: ReadPayload(ref reader, ref draft, name); break;
+            default:
+                ReadPayload(ref reader, ref draft, name);
+                break;
         }
     }
 
     /// <summary>Returns an error message if the value's type is never valid for the field, and otherwise null.</summary>
     private static string? CheckType(ValueKind kind, string name, BodyFormat format)
     {
-        if (kind == ValueKind.Null) return null;
+        if (kind == ValueKind.Null)
+            return null;
         return name switch
         {
             "delayMs" or "leaseMs" or "priority" when kind != ValueKind.Number => "Must be an integer.",
-            "runAt" or "token" or "error" or "payloadBase64" or "contentType" when kind != ValueKind.String => "Must be a string.",
+            "runAt" or "token" or "error" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
+                "Must be a string.",
             "result" or "progress" or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
                 "Must be a str that contains JSON text.",
             _ => null,
@@ -120,14 +153,18 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
 
     private void ReadJson(scoped ref ValueReader reader, ref Draft draft, string name, int maxBytes)
     {
-        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull()) return;
+        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
+            return;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
         {
             FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
         }
         else if (text.Length > maxBytes)
         {
-            draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: must be at most {maxBytes} bytes, but is {text.Length}.");
+            draft.Refusal = new Problem(
+                ProblemCode.PayloadTooLarge,
+                $"{name}: must be at most {maxBytes} bytes, but is {text.Length}."
+            );
         }
         else
         {
@@ -162,7 +199,8 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
                 _errors.Add("leaseMs", "Is required.");
                 break;
             case CommandType.Reschedule when !_values.Any:
-                if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null) _errors.Add("delayMs", "Either delayMs or runAt is required.");
+                if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null)
+                    _errors.Add("delayMs", "Either delayMs or runAt is required.");
                 if (draft.Update.Job.DelayMs is not null && draft.Update.Job.RunAtMs is not null)
                     _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
                 if (!draft.Update.Job.ContentType.IsEmpty && draft.Update.Job.PayloadKind != PayloadKind.Bytes)

@@ -11,10 +11,14 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards, IdempotencyKey? key) : BodyRequest, IDisposable
+public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards, IdempotencyKey? key)
+    : BodyRequest,
+        IDisposable
 {
-    private static readonly Dictionary<CommandType, Fields> Names =
-        TokenItemParser.Verbs.ToDictionary(verb => verb, verb => new Fields($"{verb.ToString().ToLowerInvariant()}s"));
+    private static readonly Dictionary<CommandType, Fields> Names = TokenItemParser.Verbs.ToDictionary(
+        verb => verb,
+        verb => new Fields($"{verb.ToString().ToLowerInvariant()}s")
+    );
 
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly TokenItemParser _parser = new(limits, scratch, verb, shards);
@@ -35,16 +39,21 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
 
     public override void Read(scoped ref ValueReader reader)
     {
-        if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members)) return;
-        while (members.Next(ref reader, out string list)) ReadList(ref reader, list, min: 1);
-        if (members.Count == 0) _errors.Add($"{Names[verb]}", "Is required.");
+        if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return;
+        while (members.Next(ref reader, out string list))
+            ReadList(ref reader, list, min: 1);
+        if (members.Count == 0)
+            _errors.Add($"{Names[verb]}", "Is required.");
     }
 
     /// <summary>Reads only the list of items, which may be embedded in another request.</summary>
     public void ReadList(scoped ref ValueReader reader, string name, int min)
     {
-        if (!ArrayItems.TryOpen(ref reader, _errors, name, min, limits.Tokens, out ArrayItems items)) return;
-        while (items.Next(ref reader)) ReadItem(ref reader);
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, min, limits.Tokens, out ArrayItems items))
+            return;
+        while (items.Next(ref reader))
+            ReadItem(ref reader);
     }
 
     public void Dispose()
@@ -57,10 +66,13 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
     private void ReadItem(scoped ref ValueReader reader)
     {
         var draft = new TokenItemParser.Draft();
-        if (!_parser.Read(ref reader, ref draft)) return;
+        if (!_parser.Read(ref reader, ref draft))
+            return;
         _items.Add(new TokenItem(Texts.Length, draft.Token.Length, draft.Refusal));
         Texts.Write(draft.Token);
-        if (draft.Refusal is null) Batch.Add(draft.Token, draft.Update);
-        else Batch.Skip();
+        if (draft.Refusal is null)
+            Batch.Add(draft.Token, draft.Update);
+        else
+            Batch.Skip();
     }
 }

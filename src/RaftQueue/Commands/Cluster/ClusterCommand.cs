@@ -13,8 +13,12 @@ internal static class ClusterCommand
     public static Command Build()
     {
         Command command = ClientCommand.Build(
-            "cluster", "Show the leader, log positions and members, as seen by the responding node.", [],
-            static run => run.IsJson ? run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, static _ => { }) : ShowAsync(run));
+            "cluster",
+            "Show the leader, log positions and members, as seen by the responding node.",
+            [],
+            static run =>
+                run.IsJson ? run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, static _ => { }) : ShowAsync(run)
+        );
         command.Add(ClusterMembersCommand.BuildAdd());
         command.Add(ClusterMembersCommand.BuildRemove());
         command.Add(ClusterLeaderCommand.Build());
@@ -24,10 +28,12 @@ internal static class ClusterCommand
     private static async Task<int> ShowAsync(ClientCommand run)
     {
         ClusterInfo seen = await run.Client.GetClusterAsync();
-        IEnumerable<ClusterMember> leaders = seen.Shards
-            .SelectMany(shard => shard.Members.Where(member => member.Id == shard.Leader && member.Id != seen.NodeId))
+        IEnumerable<ClusterMember> leaders = seen
+            .Shards.SelectMany(shard => shard.Members.Where(member => member.Id == shard.Leader && member.Id != seen.NodeId))
             .DistinctBy(leader => leader.Id);
-        ClusterInfo?[] views = await Task.WhenAll(leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync())));
+        ClusterInfo?[] views = await Task.WhenAll(
+            leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync()))
+        );
         Write(seen, [seen, .. views.OfType<ClusterInfo>()]);
         return ExitCode.Success;
     }
@@ -42,28 +48,51 @@ internal static class ClusterCommand
         {
             string leader = shard.Leader is { } id ? $"node {id}" : "unknown";
             Console.Out.WriteLine(
-                $"shard {shard.Id}: leader {leader}, term {shard.Term}, committed {shard.CommitIndex}, applied {shard.AppliedIndex}, log ends at {shard.LastIndex}");
-            if (shard.Transfer is { } transfer) Write($"state at {transfer.Index}", transfer);
-            if (shard.IsStateUnconfirmed) Console.Out.WriteLine("  IN DOUBT: this node's state differs from a voter's and no majority is known to agree on one state; no requests are served");
-            if (shard.LacksLog) Console.Out.WriteLine("  part of the log was lost to corruption; until it is recovered, this node does not lead and votes only for nodes that have all of it");
-            if (shard.Repair is { } repair) Write("repair of corrupt pages", repair);
+                $"shard {shard.Id}: leader {leader}, term {shard.Term}, committed {shard.CommitIndex}, "
+                    + $"applied {shard.AppliedIndex}, log ends at {shard.LastIndex}"
+            );
+            if (shard.Transfer is { } transfer)
+                Write($"state at {transfer.Index}", transfer);
+            if (shard.IsStateUnconfirmed)
+                Console.Out.WriteLine(
+                    "  IN DOUBT: this node's state differs from a voter's and no majority is known to agree on one "
+                        + "state; no requests are served"
+                );
+            if (shard.LacksLog)
+                Console.Out.WriteLine(
+                    "  part of the log was lost to corruption; until it is recovered, "
+                        + "this node does not lead and votes only for nodes that have all of it"
+                );
+            if (shard.Repair is { } repair)
+                Write("repair of corrupt pages", repair);
 
-            ShardInfo? atLeader = views.SelectMany(node => node.Shards).FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
+            ShardInfo? atLeader = views
+                .SelectMany(node => node.Shards)
+                .FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
             var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE");
             foreach (ClusterMember member in shard.Members)
             {
-                ClusterMember? known = member.Id == cluster.NodeId ? member : atLeader?.Members.FirstOrDefault(other => other.Id == member.Id);
+                ClusterMember? known =
+                    member.Id == cluster.NodeId ? member : atLeader?.Members.FirstOrDefault(other => other.Id == member.Id);
                 table.Add(
-                    $"  {member.Id}", member.Role ?? "-", member.Http ?? "-", known?.MatchIndex is { } match ? $"{match}" : "-",
+                    $"  {member.Id}",
+                    member.Role ?? "-",
+                    member.Http ?? "-",
+                    known?.MatchIndex is { } match ? $"{match}" : "-",
                     known is { Reachable: true, Lag: { } lag } ? $"{lag.TotalMilliseconds:0} ms" : "-",
-                    member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red));
+                    member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red)
+                );
             }
 
             table.Write();
-            if (atLeader is null && shard.Leader is not null) Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
+            if (atLeader is null && shard.Leader is not null)
+                Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
         }
     }
 
-    private static void Write(string what, StateTransfer pages) => Console.Out.WriteLine(
-        $"  {what}{(pages.From is { } from ? $" from node {from}" : "")}: {pages.Phase}, {pages.PagesDone} of {pages.PagesNeeded} pages, {pages.Bytes} bytes");
+    private static void Write(string what, StateTransfer pages) =>
+        Console.Out.WriteLine(
+            $"  {what}{(pages.From is { } from ? $" from node {from}" : "")}: {pages.Phase}, "
+                + $"{pages.PagesDone} of {pages.PagesNeeded} pages, {pages.Bytes} bytes"
+        );
 }

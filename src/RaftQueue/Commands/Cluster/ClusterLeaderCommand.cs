@@ -9,14 +9,25 @@ internal static class ClusterLeaderCommand
     public static Command Build()
     {
         var node = new Argument<int>("NODE") { Description = "The id of the node that should become the leader." };
-        var shard = new Option<int?>("--shard") { Description = "Transfer only this shard. Default: all shards.", HelpName = "N" };
-        return ClientCommand.Build("leader", "Transfer leadership to a node and wait until it is the leader.", [node, shard], async run =>
+        var shard = new Option<int?>("--shard")
         {
-            int to = run.Parsed.GetValue(node);
-            int? one = run.Parsed.GetValue(shard);
-            await run.Client.MoveLeaderAsync(to, one);
-            string what = one is null ? "" : $" shard {one}";
-            return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {to} leads{what}"));
-        });
+            Description = "Transfer only this shard. Default: all shards.",
+            HelpName = "N",
+        };
+        return ClientCommand.Build(
+            "leader",
+            "Transfer leadership to a node and wait until it is the leader.",
+            [node, shard],
+            async run =>
+            {
+                int to = run.Parsed.GetValue(node);
+                int? one = run.Parsed.GetValue(shard);
+                await run.Client.MoveLeaderAsync(to, one);
+                string what = one is null ? "" : $" shard {one}";
+                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
+                    Console.Out.WriteLine($"node {to} leads{what}")
+                );
+            }
+        );
     }
 }

@@ -13,17 +13,35 @@ internal static class ClusterMembersCommand
     public static Command BuildAdd()
     {
         var node = new Argument<int>("NODE") { Description = "The NodeId of the new node. It must never have been used before." };
-        var peer = new Option<string>("--peer") { Description = "The address at which the other nodes reach the new node.", HelpName = "HOST:PORT", Required = true };
-        var http = new Option<string>("--http") { Description = "The URL at which clients reach the new node.", HelpName = "URL", Required = true };
-        return ClientCommand.Build("add", "Add a node that runs with the Join setting, and wait until it becomes a voter.", [node, peer, http], async run =>
+        var peer = new Option<string>("--peer")
         {
-            int id = run.Parsed.GetValue(node);
-            string address = run.Parsed.GetValue(http)!;
-            if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? httpAddress)) throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
-            await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
-            await AwaitVoterAsync(run, id);
-            return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {id} is now a voting member"));
-        });
+            Description = "The address at which the other nodes reach the new node.",
+            HelpName = "HOST:PORT",
+            Required = true,
+        };
+        var http = new Option<string>("--http")
+        {
+            Description = "The URL at which clients reach the new node.",
+            HelpName = "URL",
+            Required = true,
+        };
+        return ClientCommand.Build(
+            "add",
+            "Add a node that runs with the Join setting, and wait until it becomes a voter.",
+            [node, peer, http],
+            async run =>
+            {
+                int id = run.Parsed.GetValue(node);
+                string address = run.Parsed.GetValue(http)!;
+                if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? httpAddress))
+                    throw new UsageException($"--http is \"{address}\"; expected a URL such as http://node4:8080.");
+                await run.Client.AddMemberAsync(id, run.Parsed.GetValue(peer)!, httpAddress);
+                await AwaitVoterAsync(run, id);
+                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
+                    Console.Out.WriteLine($"node {id} is now a voting member")
+                );
+            }
+        );
     }
 
     public static Command BuildRemove()
@@ -33,7 +51,9 @@ internal static class ClusterMembersCommand
         {
             int id = run.Parsed.GetValue(node);
             if (await run.Client.RemoveMemberAsync(id))
-                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ => Console.Out.WriteLine($"node {id} is removed"));
+                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
+                    Console.Out.WriteLine($"node {id} is removed")
+                );
             return ExitCode.Fail($"there is no node {id} in the cluster.");
         });
     }
@@ -45,13 +65,17 @@ internal static class ClusterMembersCommand
         {
             ClusterInfo cluster = await run.Client.GetClusterAsync();
             ClusterMember?[] seen = [.. cluster.Shards.Select(shard => shard.Members.FirstOrDefault(member => member.Id == id))];
-            if (Array.TrueForAll(seen, member => member?.Role == "voter")) break;
+            if (Array.TrueForAll(seen, member => member?.Role == "voter"))
+                break;
             bool isConnected = cluster.NodeId == id || seen.Any(member => member?.Reachable == true);
             if (progress.IsDue)
             {
-                progress.Show(isConnected
-                    ? $"node {id} is a learner and is catching up …"
-                    : $"node {id} was added but is not connected yet: start it with Join set to true and the current Members …");
+                progress.Show(
+                    isConnected
+                        ? $"node {id} is a learner and is catching up …"
+                        : $"node {id} was added but is not connected yet: "
+                            + $"start it with Join set to true and the current Members …"
+                );
             }
 
             await Task.Delay(PollInterval);

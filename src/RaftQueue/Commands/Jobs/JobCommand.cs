@@ -7,24 +7,49 @@ namespace RaftQueue.Commands;
 /// <summary>Shows, cancels, changes or retries a job.</summary>
 internal static class JobCommand
 {
-    private static readonly Argument<string> Ids = new("ID") { Description = "The job's id. Use - to read one id per line from standard input." };
+    private static readonly Argument<string> Ids = new("ID")
+    {
+        Description = "The job's id. Use - to read one id per line from standard input.",
+    };
 
     private static readonly Option<TimeSpan?> Wait = Durations.Option(
-        "--wait", "5s", "Wait up to this long for the job to finish. Maximum: 1m.");
+        "--wait",
+        "5s",
+        "Wait up to this long for the job to finish. Maximum: 1m."
+    );
 
-    private static readonly Argument<string?> Payload = new("PAYLOAD") { Description = "The new payload as JSON. If omitted, the payload is unchanged.", Arity = ArgumentArity.ZeroOrOne };
+    private static readonly Argument<string?> Payload = new("PAYLOAD")
+    {
+        Description = "The new payload as JSON. If omitted, the payload is unchanged.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
 
     private const int MaxIdsShown = 20;
 
     public static Command Build()
     {
         Command command = ClientCommand.Build("job", "Show a job.", [Ids, Wait], ShowAllAsync);
-        command.Add(BuildChange("cancel", "Cancel a job. A running job is asked to stop.", static (run, id) => run.Client.CancelAsync(id)));
-        command.Add(BuildChange("retry", "Make a finished job ready again, whether it succeeded, is dead or was cancelled.", static (run, id) => run.Client.RetryAsync(id)));
-        command.Add(BuildChange(
-            "change", "Change the payload, priority or due time of a job that is not running.",
-            static (run, id) => run.Client.ChangeAsync(id, Changed(run.Parsed)),
-            Payload, EnqueueCommand.Text, EnqueueCommand.Priority, EnqueueCommand.Delay));
+        command.Add(
+            BuildChange("cancel", "Cancel a job. A running job is asked to stop.", static (run, id) => run.Client.CancelAsync(id))
+        );
+        command.Add(
+            BuildChange(
+                "retry",
+                "Make a finished job ready again, whether it succeeded, is dead or was cancelled.",
+                static (run, id) => run.Client.RetryAsync(id)
+            )
+        );
+        command.Add(
+            BuildChange(
+                "change",
+                "Change the payload, priority or due time of a job that is not running.",
+                static (run, id) => run.Client.ChangeAsync(id, Changed(run.Parsed)),
+                Payload,
+                EnqueueCommand.Text,
+                EnqueueCommand.Priority,
+                EnqueueCommand.Delay
+            )
+        );
         return command;
     }
 
@@ -34,7 +59,8 @@ internal static class JobCommand
         await foreach (string id in IdsAsync(run.Parsed.GetValue(Ids)!))
         {
             int shown = await ShowAsync(run, id, run.Parsed.GetValue(Wait) ?? TimeSpan.Zero);
-            if (shown != ExitCode.Success) code = shown;
+            if (shown != ExitCode.Success)
+                code = shown;
         }
 
         return code;
@@ -50,31 +76,44 @@ internal static class JobCommand
 
         while (await Console.In.ReadLineAsync() is { } line)
         {
-            if (!string.IsNullOrWhiteSpace(line)) yield return line.Trim();
+            if (!string.IsNullOrWhiteSpace(line))
+                yield return line.Trim();
         }
     }
 
     /// <summary>Builds a subcommand that modifies one job.</summary>
     /// <param name="change">Returns the updated job, or null if it does not exist.</param>
     /// <param name="more">The arguments and options that follow the id.</param>
-    private static Command BuildChange(string name, string description, Func<ClientCommand, string, Task<Job?>> change, params Symbol[] more)
+    private static Command BuildChange(
+        string name,
+        string description,
+        Func<ClientCommand, string, Task<Job?>> change,
+        params Symbol[] more
+    )
     {
         var id = new Argument<string>("ID") { Description = "The job's id." };
         return ClientCommand.Build(name, description, [id, .. more], async run =>
         {
-            if (await change(run, run.Parsed.GetValue(id)!) is not { } job) return NotFound(run.Parsed.GetValue(id)!);
-            if (run.IsJson) return await ShowAsync(run, job.Id);
-            Console.Out.WriteLine(job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {StateName(job.State)}");
+            if (await change(run, run.Parsed.GetValue(id)!) is not { } job)
+                return NotFound(run.Parsed.GetValue(id)!);
+            if (run.IsJson)
+                return await ShowAsync(run, job.Id);
+            Console.Out.WriteLine(
+                job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {StateName(job.State)}"
+            );
             return ExitCode.Success;
         });
     }
 
-    private static JobChange Changed(ParseResult parsed) => new()
-    {
-        Payload = parsed.GetValue(Payload) is { } payload ? EnqueueCommand.Parse(payload, parsed.GetValue(EnqueueCommand.Text)) : null,
-        Priority = parsed.GetValue(EnqueueCommand.Priority),
-        Delay = parsed.GetValue(EnqueueCommand.Delay),
-    };
+    private static JobChange Changed(ParseResult parsed) =>
+        new()
+        {
+            Payload = parsed.GetValue(Payload) is { } payload
+                ? EnqueueCommand.Parse(payload, parsed.GetValue(EnqueueCommand.Text))
+                : null,
+            Priority = parsed.GetValue(EnqueueCommand.Priority),
+            Delay = parsed.GetValue(EnqueueCommand.Delay),
+        };
 
     private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait = default)
     {
@@ -98,7 +137,16 @@ internal static class JobCommand
             ("id", job.Id),
             ("queue", job.Queue),
             ("type", job.Type),
-            ("state", StateName(job.State) + (job.Limit is not null ? $", held back by {job.Limit}" : job.Reason is null ? "" : $" ({job.Reason})") + (job.CancelRequested ? ", cancellation requested" : "")),
+            (
+                "state",
+                StateName(job.State)
+                    + (
+                        job.Limit is not null ? $", held back by {job.Limit}"
+                        : job.Reason is null ? ""
+                        : $" ({job.Reason})"
+                    )
+                    + (job.CancelRequested ? ", cancellation requested" : "")
+            ),
             ("priority", $"{job.Priority}"),
             ("attempt", $"{job.Attempt} of {job.MaxAttempts}"),
             ("created", Times.Text(job.CreatedAt)),
@@ -116,20 +164,36 @@ internal static class JobCommand
             ("limits", job.Limits.Count == 0 ? null : string.Join(", ", job.Limits)),
             ("unique key", job.UniqueKey),
             ("tags", job.Tags.Count == 0 ? null : string.Join(", ", job.Tags)),
-            ("payload", job.PayloadBytes is { } bytes ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}" : job.Payload?.Text ?? "null"),
+            (
+                "payload",
+                job.PayloadBytes is { } bytes
+                    ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
+                    : job.Payload?.Text ?? "null"
+            ),
             ("result", job.Result?.Text),
             ("progress", job.Progress?.Text),
             ("error", job.Error),
-            ("leased by", job.Lease is { } lease ? $"{lease.Worker ?? "an unnamed worker"} until {Times.Text(lease.ExpiresAt)}, fence {lease.Fence}" : null),
+            (
+                "leased by",
+                job.Lease is { } lease
+                    ? $"{lease.Worker ?? "an unnamed worker"} until {Times.Text(lease.ExpiresAt)}, fence {lease.Fence}"
+                    : null
+            ),
         };
         foreach ((string name, string? value) in lines)
         {
-            if (value is not null) Colored.WriteLine(Console.Out, $"{name + ":",-11} ", value, name == "state" ? Color(job.State) : null);
+            if (value is not null)
+                Colored.WriteLine(Console.Out, $"{name + ":", -11} ", value, name == "state" ? Color(job.State) : null);
         }
 
         foreach (Attempt attempt in job.Attempts)
         {
-            Colored.WriteLine(Console.Out, $"attempt {attempt.Number}: ", $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {attempt.Outcome} {attempt.Error}".TrimEnd(), color: null);
+            Colored.WriteLine(
+                Console.Out,
+                $"attempt {attempt.Number}: ",
+                $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {attempt.Outcome} {attempt.Error}".TrimEnd(),
+                color: null
+            );
         }
     }
 
@@ -142,20 +206,23 @@ internal static class JobCommand
     private static string? FormatIds(IEnumerable<string> ids)
     {
         string[] all = [.. ids];
-        if (all.Length == 0) return null;
-        return string.Join(", ", all.Take(MaxIdsShown)) + (all.Length > MaxIdsShown ? $" and {all.Length - MaxIdsShown} more" : "");
+        if (all.Length == 0)
+            return null;
+        return string.Join(", ", all.Take(MaxIdsShown))
+            + (all.Length > MaxIdsShown ? $" and {all.Length - MaxIdsShown} more" : "");
     }
 
     private static string? FormatReference(JobReference? job) => job is null ? null : $"{job.Id} in {job.Queue}";
 
-    internal static ConsoleColor? Color(JobState state) => state switch
-    {
-        JobState.Succeeded => ConsoleColor.Green,
-        JobState.Leased => ConsoleColor.Cyan,
-        JobState.Dead => ConsoleColor.Red,
-        JobState.Cancelled => ConsoleColor.DarkGray,
-        _ => null,
-    };
+    internal static ConsoleColor? Color(JobState state) =>
+        state switch
+        {
+            JobState.Succeeded => ConsoleColor.Green,
+            JobState.Leased => ConsoleColor.Cyan,
+            JobState.Dead => ConsoleColor.Red,
+            JobState.Cancelled => ConsoleColor.DarkGray,
+            _ => null,
+        };
 
     internal static string StateName(JobState state) => state.ToString().ToLowerInvariant();
 }

@@ -11,29 +11,65 @@ internal sealed class JobsCommand
 {
     private const string ShownFields = "queue,type,group,state,limit,attempt,maxAttempts,createdAt,movedTo,error";
 
-    private readonly Argument<string?> _queue = new("QUEUE") { Description = "Only jobs in this queue.", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<string[]> _state = new("--state") { Description = "Only jobs in this state. Repeat to match any of several states.", HelpName = "STATE" };
+    private readonly Argument<string?> _queue = new("QUEUE")
+    {
+        Description = "Only jobs in this queue.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string[]> _state = new("--state")
+    {
+        Description = "Only jobs in this state. Repeat to match any of several states.",
+        HelpName = "STATE",
+    };
     private readonly Option<string?> _type = new("--type") { Description = "Only jobs of this type.", HelpName = "TYPE" };
-    private readonly Option<string[]> _tag = new("--tag") { Description = "Only jobs with this tag. Repeat to require several tags.", HelpName = "TAG" };
+    private readonly Option<string[]> _tag = new("--tag")
+    {
+        Description = "Only jobs with this tag. Repeat to require several tags.",
+        HelpName = "TAG",
+    };
     private readonly Option<string?> _group = new("--group") { Description = "Only jobs in this group.", HelpName = "NAME" };
-    private readonly Option<string?> _uniqueKey = new("--unique-key") { Description = "Only jobs that were enqueued with this unique key.", HelpName = "KEY" };
-    private readonly Option<string?> _worker = new("--worker") { Description = "Only jobs whose current or last lease belongs to this worker.", HelpName = "NAME" };
+    private readonly Option<string?> _uniqueKey = new("--unique-key")
+    {
+        Description = "Only jobs that were enqueued with this unique key.",
+        HelpName = "KEY",
+    };
+    private readonly Option<string?> _worker = new("--worker")
+    {
+        Description = "Only jobs whose current or last lease belongs to this worker.",
+        HelpName = "NAME",
+    };
 
-    private readonly Option<bool> _retrying = new("--retrying") { Description = "Only jobs that are waiting to be retried after a failed attempt." };
+    private readonly Option<bool> _retrying = new("--retrying")
+    {
+        Description = "Only jobs that are waiting to be retried after a failed attempt.",
+    };
 
     /// <summary>The accepted state names, including "running", which the dashboard uses for leased jobs.</summary>
-    private static readonly Dictionary<string, JobState> States =
-        new(Enum.GetValues<JobState>().Where(state => state != JobState.Unknown).Select(state => KeyValuePair.Create(JobCommand.StateName(state), state)), StringComparer.Ordinal) { ["running"] = JobState.Leased };
+    private static readonly Dictionary<string, JobState> States = new(
+        Enum.GetValues<JobState>()
+            .Where(state => state != JobState.Unknown)
+            .Select(state => KeyValuePair.Create(JobCommand.StateName(state), state)),
+        StringComparer.Ordinal
+    )
+    {
+        ["running"] = JobState.Leased,
+    };
 
     private JobsCommand() => _state.AcceptOnlyFromAmong([.. States.Keys]);
 
     public static Command Build()
     {
         var listing = new JobsCommand();
-        var limit = new Option<int>("--limit") { Description = "Maximum number of jobs to list.", HelpName = "N", DefaultValueFactory = _ => 100 };
+        var limit = new Option<int>("--limit")
+        {
+            Description = "Maximum number of jobs to list.",
+            HelpName = "N",
+            DefaultValueFactory = _ => 100,
+        };
         var newest = new Option<bool>("--newest") { Description = "List the newest jobs first." };
         Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", [.. listing.Symbols, newest, limit], run =>
-            listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit)));
+            listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit))
+        );
         command.Add(BuildChange("retry", "Make all matching dead and cancelled jobs ready again.", BulkAction.Retry));
         command.Add(BuildChange("cancel", "Cancel all matching unfinished jobs.", BulkAction.Cancel));
         command.Add(BuildChange("delete", "Delete all matching finished jobs.", BulkAction.Delete));
@@ -46,52 +82,90 @@ internal sealed class JobsCommand
     private static Command BuildChange(string name, string description, BulkAction action)
     {
         var chosen = new JobsCommand();
-        var all = new Option<bool>("--all") { Description = "Select all jobs in all queues. Required if no queue or filter is given." };
-        var to = new Option<string>("--to") { Description = "The destination queue.", HelpName = "QUEUE", Required = true };
+        var all = new Option<bool>("--all")
+        {
+            Description = "Select all jobs in all queues. Required if no queue or filter is given.",
+        };
+        var to = new Option<string>("--to")
+        {
+            Description = "The destination queue.",
+            HelpName = "QUEUE",
+            Required = true,
+        };
         Symbol[] own = action == BulkAction.Move ? [all, to] : [all];
         return ClientCommand.Build(name, description, [.. chosen.Symbols, .. own], async run =>
         {
             bool isAll = run.Parsed.GetValue(all);
             JobFilter filter = chosen.Filter(run.Parsed);
             if (!isAll && filter.ToQuery().Length == 0)
-                throw new UsageException("no jobs selected. Specify a QUEUE or a filter such as --state or --type, or use --all for the jobs of all queues.");
-            string id = await run.Client.ChangeJobsAsync(filter, action, isAll, action == BulkAction.Move ? run.Parsed.GetValue(to) : null);
+                throw new UsageException(
+                    "no jobs selected. Specify a QUEUE or a filter such as --state or --type, "
+                        + "or use --all for the jobs of all queues."
+                );
+            string id = await run.Client.ChangeJobsAsync(
+                filter,
+                action,
+                isAll,
+                action == BulkAction.Move ? run.Parsed.GetValue(to) : null
+            );
             return await OperationCommand.FollowAsync(run, id);
         });
     }
 
-    private JobFilter Filter(ParseResult parsed) => new()
-    {
-        Queue = parsed.GetValue(_queue),
-        States = [.. parsed.GetValue(_state)!.Select(state => States[state])],
-        Type = parsed.GetValue(_type),
-        Tags = parsed.GetValue(_tag),
-        Group = parsed.GetValue(_group),
-        UniqueKey = parsed.GetValue(_uniqueKey),
-        Worker = parsed.GetValue(_worker),
-        Retrying = parsed.GetValue(_retrying) ? true : null,
-    };
+    private JobFilter Filter(ParseResult parsed) =>
+        new()
+        {
+            Queue = parsed.GetValue(_queue),
+            States = [.. parsed.GetValue(_state)!.Select(state => States[state])],
+            Type = parsed.GetValue(_type),
+            Tags = parsed.GetValue(_tag),
+            Group = parsed.GetValue(_group),
+            UniqueKey = parsed.GetValue(_uniqueKey),
+            Worker = parsed.GetValue(_worker),
+            Retrying = parsed.GetValue(_retrying) ? true : null,
+        };
 
     private async Task<int> ListAsync(ClientCommand run, bool newestFirst, int limit)
     {
         var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
-        string path = $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}{fields}{Filter(run.Parsed).ToQuery()}";
+        string path =
+            $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}{fields}{Filter(run.Parsed).ToQuery()}";
         int shown = 0;
         await foreach (JsonElement job in run.ListAsync(path, "jobs"))
         {
-            if (++shown > limit) break;
-            if (run.IsJson) JsonLine.Write(job);
-            else Add(table, job.Deserialize(ClientJson.Default.Job)!);
+            if (++shown > limit)
+                break;
+            if (run.IsJson)
+                JsonLine.Write(job);
+            else
+                Add(table, job.Deserialize(ClientJson.Default.Job)!);
         }
 
-        if (!run.IsJson) table.Write("No jobs.");
-        if (shown > limit) Console.Error.WriteLine("raftqueue: more jobs match; use --limit to list more.");
+        if (!run.IsJson)
+            table.Write("No jobs.");
+        if (shown > limit)
+            Console.Error.WriteLine("raftqueue: more jobs match; use --limit to list more.");
         return ExitCode.Success;
     }
 
-    private static void Add(TextTable table, Job job) => table.Add(
-        job.Id, job.Queue, job.Type ?? "", job.Group ?? "",
-        new Cell(JobCommand.StateName(job.State) + (job.MovedTo is { } there ? $", now in {there.Queue}" : job.Limit is { } limit ? $", held back by {limit}" : ""), JobCommand.Color(job.State)),
-        $"{job.Attempt} of {job.MaxAttempts}", Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago", WorkRun.Headline(job.Error ?? ""));
+    private static void Add(TextTable table, Job job) =>
+        table.Add(
+            job.Id,
+            job.Queue,
+            job.Type ?? "",
+            job.Group ?? "",
+            new Cell(
+                JobCommand.StateName(job.State)
+                    + (
+                        job.MovedTo is { } there ? $", now in {there.Queue}"
+                        : job.Limit is { } limit ? $", held back by {limit}"
+                        : ""
+                    ),
+                JobCommand.Color(job.State)
+            ),
+            $"{job.Attempt} of {job.MaxAttempts}",
+            Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago",
+            WorkRun.Headline(job.Error ?? "")
+        );
 }

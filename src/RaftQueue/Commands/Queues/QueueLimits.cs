@@ -15,10 +15,14 @@ internal static class QueueLimits
     public static string Text(QueueInfo queue)
     {
         var words = new List<string>();
-        if (queue.Settings.Concurrency is { } concurrency) words.Add($"{concurrency} at once");
-        if (queue.Settings.GroupConcurrency is { } perGroup) words.Add($"{perGroup} at once of a group");
-        if (queue.Settings.Rate is { } rate) words.Add(Rates.Text(rate));
-        if (queue.Settings.MaxJobs is { } maxJobs) words.Add(Words.Count(maxJobs, "job"));
+        if (queue.Settings.Concurrency is { } concurrency)
+            words.Add($"{concurrency} at once");
+        if (queue.Settings.GroupConcurrency is { } perGroup)
+            words.Add($"{perGroup} at once of a group");
+        if (queue.Settings.Rate is { } rate)
+            words.Add(Rates.Text(rate));
+        if (queue.Settings.MaxJobs is { } maxJobs)
+            words.Add(Words.Count(maxJobs, "job"));
         words.AddRange((queue.Settings.Defaults?.Limits ?? []).Select(name => $"limit {name}"));
         return string.Join(", ", words);
     }
@@ -30,11 +34,16 @@ internal static class QueueLimits
     public static string Held(QueueInfo queue)
     {
         string jobs = queue.Counts.Ready > 0 ? $", {queue.Counts.Ready} held back" : "";
-        if (queue.Paused) return "paused" + jobs;
-        if (queue.Counts.Unfinished >= queue.Settings.MaxJobs) return "full";
-        if (jobs.Length > 0 && queue.Counts.Leased >= queue.Settings.Concurrency) return "at its limit" + jobs;
-        string named =
-            string.Join(", ", queue.HeldBy.Take(MaxLimitsShown).Select(held => $"{held.Jobs} held back by {held.Limit}"));
+        if (queue.Paused)
+            return "paused" + jobs;
+        if (queue.Counts.Unfinished >= queue.Settings.MaxJobs)
+            return "full";
+        if (jobs.Length > 0 && queue.Counts.Leased >= queue.Settings.Concurrency)
+            return "at its limit" + jobs;
+        string named = string.Join(
+            ", ",
+            queue.HeldBy.Take(MaxLimitsShown).Select(held => $"{held.Jobs} held back by {held.Limit}")
+        );
         return queue.HeldBy.Count > MaxLimitsShown ? named + ", ..." : named;
     }
 }

@@ -11,39 +11,74 @@ internal static class QueueSetCommand
 {
     private const string None = "none";
 
-    private static readonly Argument<string> Queue = new("QUEUE") { Description = "The queue. It is created if it does not exist." };
+    private static readonly Argument<string> Queue = new("QUEUE")
+    {
+        Description = "The queue. It is created if it does not exist.",
+    };
 
-    internal static readonly Option<string?> Rate = new("--rate") { Description = "Maximum rate at which jobs are leased, or none for no limit.", HelpName = "10/s" };
+    internal static readonly Option<string?> Rate = new("--rate")
+    {
+        Description = "Maximum rate at which jobs are leased, or none for no limit.",
+        HelpName = "10/s",
+    };
 
-    internal static readonly Option<int?> Burst = new("--burst") { Description = "Maximum number of jobs leased in one burst. Default: a tenth of the count in --rate.", HelpName = "N" };
+    internal static readonly Option<int?> Burst = new("--burst")
+    {
+        Description = "Maximum number of jobs leased in one burst. Default: a tenth of the count in --rate.",
+        HelpName = "N",
+    };
 
-    private static readonly Option<string[]> Limit = new("--limit") { Description = "A named limit that applies to all jobs in the queue, in addition to their own limits. Can be repeated.", HelpName = "NAME" };
+    private static readonly Option<string[]> Limit = new("--limit")
+    {
+        Description = "A named limit that applies to all jobs in the queue, in addition to their own limits. Can be repeated.",
+        HelpName = "NAME",
+    };
 
     /// <summary>The remaining options, each of which sets a single value.</summary>
     private static readonly Setting[] Settings =
     [
         new("--concurrency", "N", "Maximum number of jobs that are leased concurrently.", "concurrency", Number),
-        new("--group-concurrency", "N", "Maximum number of jobs in one group that run concurrently. Default: 1.", "groupConcurrency", Number),
+        new(
+            "--group-concurrency",
+            "N",
+            "Maximum number of jobs in one group that run concurrently. Default: 1.",
+            "groupConcurrency",
+            Number
+        ),
         new("--max-jobs", "N", "Maximum number of unfinished jobs. New jobs beyond it are rejected.", "maxJobs", Number),
         new("--keep-finished", "N", "Number of finished jobs to retain.", "keepFinished", Number),
         new("--timeout", "5m", "Default time limit for one attempt of a job.", "defaults/timeoutMs", Duration),
         new("--max-attempts", "N", "Default number of attempts before a job is marked dead.", "defaults/maxAttempts", Number),
-        new("--group", "NAME", "Default group for jobs. Jobs in the same group run one at a time.", "defaults/group", static text => JsonValue.Create(text)),
+        new(
+            "--group",
+            "NAME",
+            "Default group for jobs. Jobs in the same group run one at a time.",
+            "defaults/group",
+            static text => JsonValue.Create(text)
+        ),
         new("--lease", "30s", "Default lease duration, for workers that do not specify one.", "defaults/leaseMs", Duration),
     ];
 
-    public static Command Build() => ClientCommand.Build(
-        "set", "Set a queue's limits and defaults. Omitted options are unchanged, and the value 'none' removes a setting.", [Queue, Rate, Burst, Limit, .. Settings.Select(setting => setting.Option)], RunAsync);
+    public static Command Build() =>
+        ClientCommand.Build(
+            "set",
+            "Set a queue's limits and defaults. Omitted options are unchanged, and the value 'none' removes a setting.",
+            [Queue, Rate, Burst, Limit, .. Settings.Select(setting => setting.Option)],
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
         JsonObject change = Change(run.Parsed);
-        if (change.Count == 0) throw new UsageException("nothing to set; pass an option such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
+        if (change.Count == 0)
+            throw new UsageException("nothing to set; pass an option such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
         QueueInfo queue = await run.Client.ChangeQueueAsync(run.Parsed.GetValue(Queue)!, JsonText.Parse(change.ToJsonString()));
         return await run.ShowAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", ClientJson.Default.QueueInfo, static now =>
         {
             string limits = QueueLimits.Text(now) is { Length: > 0 } some ? some : "no limits";
-            string defaults = now.Settings.Defaults is { } jobs ? $"; defaults {JsonSerializer.Serialize(jobs, ClientJson.Relaxed.JobDefaults)}" : "";
+            string defaults = now.Settings.Defaults is { } jobs
+                ? $"; defaults {JsonSerializer.Serialize(jobs, ClientJson.Relaxed.JobDefaults)}"
+                : "";
             Console.Out.WriteLine($"{now.Name}: {limits}{defaults}");
         });
     }
@@ -53,27 +88,43 @@ internal static class QueueSetCommand
         var change = new JsonObject();
         foreach (Setting setting in Settings)
         {
-            if (parsed.GetValue(setting.Option) is not { } text) continue;
-            JsonNode? value = text == None ? null : setting.Read(text) ?? throw new UsageException($"{setting.Name} is \"{text}\"; expected {(setting.Example == "N" ? "a number" : $"a value such as {setting.Example}")}, or none.");
+            if (parsed.GetValue(setting.Option) is not { } text)
+                continue;
+            JsonNode? value =
+                text == None
+                    ? null
+                    : setting.Read(text)
+                        ?? throw new UsageException(
+                            $"{setting.Name} is \"{text}\"; expected "
+                                + $"{(setting.Example == "N" ? "a number" : $"a value such as {setting.Example}")}, or none."
+                        );
             JsonObject target = change;
             string[] path = setting.Path.Split('/');
-            if (path.Length > 1) target = (JsonObject)(change[path[0]] ??= new JsonObject());
+            if (path.Length > 1)
+                target = (JsonObject)(change[path[0]] ??= new JsonObject());
             target[path[^1]] = value;
         }
 
         string? rate = parsed.GetValue(Rate);
         int? burst = parsed.GetValue(Burst);
-        if (rate == None && burst is not null) throw new UsageException("--burst requires a rate.");
-        if (rate is not null) change["rate"] = JsonSerializer.SerializeToNode(Rates.Read(rate), ClientJson.Default.QueueRate);
-        if (burst is not null) ((JsonObject)(change["rate"] ??= new JsonObject()))["burst"] = burst;
+        if (rate == None && burst is not null)
+            throw new UsageException("--burst requires a rate.");
+        if (rate is not null)
+            change["rate"] = JsonSerializer.SerializeToNode(Rates.Read(rate), ClientJson.Default.QueueRate);
+        if (burst is not null)
+            ((JsonObject)(change["rate"] ??= new JsonObject()))["burst"] = burst;
         if (parsed.GetValue(Limit) is { Length: > 0 } limits)
-            ((JsonObject)(change["defaults"] ??= new JsonObject()))["limits"] = limits is [None] ? null : new JsonArray([.. limits.Select(name => JsonValue.Create(name))]);
+            ((JsonObject)(change["defaults"] ??= new JsonObject()))["limits"] = limits is [None]
+                ? null
+                : new JsonArray([.. limits.Select(name => JsonValue.Create(name))]);
         return change;
     }
 
-    private static JsonValue? Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? JsonValue.Create(number) : null;
+    private static JsonValue? Number(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? JsonValue.Create(number) : null;
 
-    private static JsonValue? Duration(string text) => Durations.Parse(text) is { } value ? JsonValue.Create((long)value.TotalMilliseconds) : null;
+    private static JsonValue? Duration(string text) =>
+        Durations.Parse(text) is { } value ? JsonValue.Create((long)value.TotalMilliseconds) : null;
 
     /// <summary>An option that sets one queue setting.</summary>
     /// <param name="Name">The option's name.</param>

@@ -10,19 +10,35 @@ internal static class QueuesCommand
     public static Command Build()
     {
         Command command = ClientCommand.Build("queues", "List the queues with their job counts and limits.", [], static run =>
-            run.ShowListAsync("v1/queues", "queues", ClientJson.Default.QueueInfo, WriteTable));
+            run.ShowListAsync("v1/queues", "queues", ClientJson.Default.QueueInfo, WriteTable)
+        );
         var force = new Option<bool>("--force") { Description = "Delete the queue even if it has unfinished jobs." };
-        command.Add(BuildChange("purge", "Delete all jobs in a queue that are not leased.", static async (run, queue) =>
-            await run.Client.PurgeAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null));
-        command.Add(BuildChange("redrive", "Make the dead jobs in a queue ready again.", static async (run, queue) =>
-            await run.Client.RedriveAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null));
-        command.Add(BuildChange("pause", "Stop leasing a queue's jobs until it is resumed. Everything else, including enqueuing, still works.", static async (run, queue) =>
-            await ConfirmAsync(run, await run.Client.PauseAsync(queue))));
-        command.Add(BuildChange("resume", "Resume leasing the jobs of a paused queue.", static async (run, queue) =>
-            await run.Client.ResumeAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null));
+        command.Add(
+            BuildChange("purge", "Delete all jobs in a queue that are not leased.", static async (run, queue) =>
+                await run.Client.PurgeAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null
+            )
+        );
+        command.Add(
+            BuildChange("redrive", "Make the dead jobs in a queue ready again.", static async (run, queue) =>
+                await run.Client.RedriveAsync(queue) is { } id ? await OperationCommand.FollowAsync(run, id) : null
+            )
+        );
+        command.Add(
+            BuildChange(
+                "pause",
+                "Stop leasing a queue's jobs until it is resumed. Everything else, including enqueuing, still works.",
+                static async (run, queue) => await ConfirmAsync(run, await run.Client.PauseAsync(queue))
+            )
+        );
+        command.Add(
+            BuildChange("resume", "Resume leasing the jobs of a paused queue.", static async (run, queue) =>
+                await run.Client.ResumeAsync(queue) is { } resumed ? await ConfirmAsync(run, resumed) : null
+            )
+        );
         command.Add(QueueSetCommand.Build());
         Command delete = BuildChange("delete", "Delete a queue with its settings and all its jobs.", async (run, queue) =>
-            await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Success : null);
+            await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Success : null
+        );
         delete.Add(force);
         command.Add(delete);
         return command;
@@ -42,18 +58,44 @@ internal static class QueuesCommand
 
     private static Task<int> ConfirmAsync(ClientCommand run, QueueInfo queue) =>
         run.ShowAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", ClientJson.Default.QueueInfo, static now =>
-            Console.Out.WriteLine($"{now.Name} {(now.Paused ? "paused" : "resumed")}{(now.EnqueuedTotal == 0 ? "; it has never had a job" : "")}"));
+            Console.Out.WriteLine(
+                $"{now.Name} {(now.Paused ? "paused" : "resumed")}{(now.EnqueuedTotal == 0 ? "; it has never had a job" : "")}"
+            )
+        );
 
     private static void WriteTable(IReadOnlyList<QueueInfo> queues)
     {
-        var table = new TextTable("QUEUE", "READY", "SCHEDULED", "RETRYING", "BLOCKED", "LEASED", "SUCCEEDED", "DEAD", "CANCELLED", "OLDEST", "LIMITS", "NOW");
+        var table = new TextTable(
+            "QUEUE",
+            "READY",
+            "SCHEDULED",
+            "RETRYING",
+            "BLOCKED",
+            "LEASED",
+            "SUCCEEDED",
+            "DEAD",
+            "CANCELLED",
+            "OLDEST",
+            "LIMITS",
+            "NOW"
+        );
         foreach (QueueInfo queue in queues)
         {
             JobCounts counts = queue.Counts;
             table.Add(
-                queue.Name, $"{counts.Ready}", Cell.NonZero(counts.Scheduled), Cell.NonZero(queue.Retrying), Cell.NonZero(counts.Blocked), $"{counts.Leased}", $"{counts.Succeeded}",
-                new Cell($"{counts.Dead}", counts.Dead > 0 ? ConsoleColor.Red : null), Cell.NonZero(counts.Cancelled),
-                queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Approximate(age) : "", QueueLimits.Text(queue), new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow));
+                queue.Name,
+                $"{counts.Ready}",
+                Cell.NonZero(counts.Scheduled),
+                Cell.NonZero(queue.Retrying),
+                Cell.NonZero(counts.Blocked),
+                $"{counts.Leased}",
+                $"{counts.Succeeded}",
+                new Cell($"{counts.Dead}", counts.Dead > 0 ? ConsoleColor.Red : null),
+                Cell.NonZero(counts.Cancelled),
+                queue.OldestReadyAge is { } age && counts.Ready > 0 ? Durations.Approximate(age) : "",
+                QueueLimits.Text(queue),
+                new Cell(QueueLimits.Held(queue), ConsoleColor.Yellow)
+            );
         }
 
         table.Write("No queues yet. Create one with 'raftqueue enqueue QUEUE PAYLOAD'.");

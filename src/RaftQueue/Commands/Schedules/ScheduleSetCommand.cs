@@ -20,23 +20,58 @@ internal static class ScheduleSetCommand
         HelpName = "\"0 5 * * *\"",
     };
 
-    private static readonly Option<string?> TimeZone = new("--time-zone") { Description = "The time zone for --cron. Default: UTC.", HelpName = "Europe/Berlin" };
+    private static readonly Option<string?> TimeZone = new("--time-zone")
+    {
+        Description = "The time zone for --cron. Default: UTC.",
+        HelpName = "Europe/Berlin",
+    };
 
-    private static readonly Option<TimeSpan?> Every = Durations.Option("--every", "10m", "Run at this fixed interval instead of using --cron.");
+    private static readonly Option<TimeSpan?> Every = Durations.Option(
+        "--every",
+        "10m",
+        "Run at this fixed interval instead of using --cron."
+    );
 
-    private static readonly Option<string?> Queue = new("--queue") { Description = "The queue to enqueue the jobs in. Required for a new schedule.", HelpName = "QUEUE" };
+    private static readonly Option<string?> Queue = new("--queue")
+    {
+        Description = "The queue to enqueue the jobs in. Required for a new schedule.",
+        HelpName = "QUEUE",
+    };
 
-    private static readonly Option<MissedRuns?> Missed = new("--missed") { Description = "How to handle missed runs: enqueue one job for all of them (one, the default), no job (skip), or one job for each (all).", HelpName = "one|skip|all" };
+    private static readonly Option<MissedRuns?> Missed = new("--missed")
+    {
+        Description =
+            "How to handle missed runs: enqueue one job for all of them (one, the default), no job (skip), "
+            + "or one job for each (all).",
+        HelpName = "one|skip|all",
+    };
 
-    private static readonly Option<ScheduleOverlap?> Overlap = new("--overlap") { Description = "Whether to enqueue a job while the previous one is unfinished: allow (the default) or skip.", HelpName = "allow|skip" };
+    private static readonly Option<ScheduleOverlap?> Overlap = new("--overlap")
+    {
+        Description = "Whether to enqueue a job while the previous one is unfinished: allow (the default) or skip.",
+        HelpName = "allow|skip",
+    };
 
-    public static Command Build() => ClientCommand.Build(
-        "set", "Create or update a schedule. Omitted options are unchanged.",
-        [
-            Name, Payload, Cron, TimeZone, Every, Queue, Missed, Overlap,
-            EnqueueCommand.Text, EnqueueCommand.Type, EnqueueCommand.Priority, EnqueueCommand.MaxAttempts,
-        ],
-        RunAsync);
+    public static Command Build() =>
+        ClientCommand.Build(
+            "set",
+            "Create or update a schedule. Omitted options are unchanged.",
+            [
+                Name,
+                Payload,
+                Cron,
+                TimeZone,
+                Every,
+                Queue,
+                Missed,
+                Overlap,
+                EnqueueCommand.Text,
+                EnqueueCommand.Type,
+                EnqueueCommand.Priority,
+                EnqueueCommand.MaxAttempts,
+            ],
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ClientCommand run)
     {
@@ -51,10 +86,14 @@ internal static class ScheduleSetCommand
     {
         string? cron = parsed.GetValue(Cron);
         TimeSpan? every = parsed.GetValue(Every);
-        if (cron is not null && every is not null) throw new UsageException("--cron and --every cannot be used together.");
-        if (current is null && cron is null && every is null) throw new UsageException("a new schedule requires --cron or --every.");
+        if (cron is not null && every is not null)
+            throw new UsageException("--cron and --every cannot be used together.");
+        if (current is null && cron is null && every is null)
+            throw new UsageException("a new schedule requires --cron or --every.");
         bool isNewTime = cron is not null || every is not null;
-        return new NewSchedule(parsed.GetValue(Queue) ?? current?.Queue ?? throw new UsageException("a new schedule requires --queue."))
+        return new NewSchedule(
+            parsed.GetValue(Queue) ?? current?.Queue ?? throw new UsageException("a new schedule requires --queue.")
+        )
         {
             Cron = isNewTime ? cron : current?.Cron,
             TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? current?.TimeZone : null),
@@ -67,7 +106,13 @@ internal static class ScheduleSetCommand
 
     private static NewJob Changed(ParseResult parsed, NewJob job)
     {
-        if (parsed.GetValue(Payload) is { } payload) job = job with { Payload = EnqueueCommand.Parse(payload, parsed.GetValue(EnqueueCommand.Text)), PayloadBytes = null, ContentType = null };
+        if (parsed.GetValue(Payload) is { } payload)
+            job = job with
+            {
+                Payload = EnqueueCommand.Parse(payload, parsed.GetValue(EnqueueCommand.Text)),
+                PayloadBytes = null,
+                ContentType = null,
+            };
         return job with
         {
             Type = parsed.GetValue(EnqueueCommand.Type) ?? job.Type,

@@ -12,44 +12,68 @@ internal static class SchedulesCommand
 
     public static Command Build()
     {
-        Command command = ClientCommand.Build("schedules", "List the recurring schedules and their next run times.", [], static run =>
-            run.ShowListAsync("v1/schedules", "schedules", ClientJson.Default.ScheduleInfo, WriteTable));
+        Command command = ClientCommand.Build(
+            "schedules",
+            "List the recurring schedules and their next run times.",
+            [],
+            static run => run.ShowListAsync("v1/schedules", "schedules", ClientJson.Default.ScheduleInfo, WriteTable)
+        );
         command.Add(ScheduleSetCommand.Build());
         command.Add(ClientCommand.Build("show", "Show a schedule.", [Name], static async run =>
-        {
-            try
             {
-                return await run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(NameOf(run))}", ClientJson.Default.ScheduleInfo, Write);
-            }
-            catch (RaftQueueException exception) when (exception.Code == "schedule_not_found")
-            {
-                return NotFound(run);
-            }
-        }));
+                try
+                {
+                    return await run.ShowAsync(
+                        $"v1/schedules/{Uri.EscapeDataString(NameOf(run))}",
+                        ClientJson.Default.ScheduleInfo,
+                        Write
+                    );
+                }
+                catch (RaftQueueException exception) when (exception.Code == "schedule_not_found")
+                {
+                    return NotFound(run);
+                }
+            }));
         command.Add(ClientCommand.Build("run", "Enqueue the schedule's job now.", [Name], static async run =>
-        {
-            if (await run.Client.RunScheduleAsync(NameOf(run)) is not { } job) return NotFound(run);
-            EnqueueCommand.Write(job, run.IsJson);
-            return ExitCode.Success;
-        }));
-        command.Add(BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) => client.PauseScheduleAsync(name)));
-        command.Add(BuildChange("resume", "Resume a paused schedule.", static (client, name) => client.ResumeScheduleAsync(name)));
-        command.Add(ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>
-            await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Success : NotFound(run)));
+            {
+                if (await run.Client.RunScheduleAsync(NameOf(run)) is not { } job)
+                    return NotFound(run);
+                EnqueueCommand.Write(job, run.IsJson);
+                return ExitCode.Success;
+            }));
+        command.Add(
+            BuildChange("pause", "Pause a schedule, so that it creates no jobs until it is resumed.", static (client, name) =>
+                client.PauseScheduleAsync(name)
+            )
+        );
+        command.Add(
+            BuildChange("resume", "Resume a paused schedule.", static (client, name) => client.ResumeScheduleAsync(name))
+        );
+        command.Add(
+            ClientCommand.Build("delete", "Delete a schedule. The jobs that it has created are kept.", [Name], static async run =>
+                await run.Client.DeleteScheduleAsync(NameOf(run)) ? ExitCode.Success : NotFound(run)
+            )
+        );
         return command;
     }
 
     /// <summary>Prints one line with the schedule's name and next run time.</summary>
     public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule)
     {
-        if (run.IsJson) return run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", ClientJson.Default.ScheduleInfo, Write);
+        if (run.IsJson)
+            return run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", ClientJson.Default.ScheduleInfo, Write);
         Console.Out.WriteLine($"{schedule.Name} {(schedule.Paused ? "paused" : $"runs next at {Times(schedule.NextRuns[0])}")}");
         return Task.FromResult(ExitCode.Success);
     }
 
-    private static Command BuildChange(string name, string description, Func<RaftQueueClient, string, Task<ScheduleInfo?>> change) =>
+    private static Command BuildChange(
+        string name,
+        string description,
+        Func<RaftQueueClient, string, Task<ScheduleInfo?>> change
+    ) =>
         ClientCommand.Build(name, description, [Name], async run =>
-            await change(run.Client, NameOf(run)) is { } schedule ? await ConfirmAsync(run, schedule) : NotFound(run));
+            await change(run.Client, NameOf(run)) is { } schedule ? await ConfirmAsync(run, schedule) : NotFound(run)
+        );
 
     private static string NameOf(ClientCommand run) => run.Parsed.GetValue(Name)!;
 
@@ -61,7 +85,10 @@ internal static class SchedulesCommand
         foreach (ScheduleInfo schedule in schedules)
         {
             DateTimeOffset next = schedule.NextRuns[0];
-            string remark = schedule.Paused ? "paused" : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}" : "";
+            string remark =
+                schedule.Paused ? "paused"
+                : schedule.LastError is { } error ? $"{error.Code} at {Utc(error.At)}"
+                : "";
             table.Add(schedule.Name, When(schedule), schedule.Queue, Local(next), Utc(next), remark);
         }
 
@@ -76,18 +103,24 @@ internal static class SchedulesCommand
         Colored.WriteLine(Console.Out, "job:      ", schedule.Job?.Text ?? "", color: null);
         Console.Out.WriteLine($"missed:   {schedule.Missed.ToString().ToLowerInvariant()}");
         Console.Out.WriteLine($"overlap:  {schedule.Overlap.ToString().ToLowerInvariant()}");
-        if (schedule.LastJob is not null) Console.Out.WriteLine($"last job: {schedule.LastJob}");
-        if (schedule.LastError is { } error) Console.Out.WriteLine($"skipped:  {Times(error.At)}, {error.Code}: {error.Detail}");
-        foreach (DateTimeOffset next in schedule.NextRuns) Console.Out.WriteLine($"next:     {Times(next)}");
+        if (schedule.LastJob is not null)
+            Console.Out.WriteLine($"last job: {schedule.LastJob}");
+        if (schedule.LastError is { } error)
+            Console.Out.WriteLine($"skipped:  {Times(error.At)}, {error.Code}: {error.Detail}");
+        foreach (DateTimeOffset next in schedule.NextRuns)
+            Console.Out.WriteLine($"next:     {Times(next)}");
     }
 
-    private static string When(ScheduleInfo schedule) => schedule.Every is { } every
-        ? $"every {Durations.Text(every)}"
-        : schedule.Cron + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}");
+    private static string When(ScheduleInfo schedule) =>
+        schedule.Every is { } every
+            ? $"every {Durations.Text(every)}"
+            : schedule.Cron + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}");
 
     private static string Times(DateTimeOffset time) => $"{Local(time)} ({Utc(time)})";
 
-    private static string Local(DateTimeOffset time) => time.ToLocalTime().ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+    private static string Local(DateTimeOffset time) =>
+        time.ToLocalTime().ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
-    private static string Utc(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static string Utc(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

@@ -14,7 +14,8 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     public async Task TheStepsOfAFailedFlowStayOutOfTheDeadLetterQueue(int shard)
     {
         (string shipments, string letters) = (node.NewQueue(shard), node.NewQueue(shard));
-        foreach (string queue in new[] { _orders, shipments }) await node.ConfigureAsync(queue, $$"""{"deadLetterQueue":"{{letters}}"}""");
+        foreach (string queue in new[] { _orders, shipments })
+            await node.ConfigureAsync(queue, $$"""{"deadLetterQueue":"{{letters}}"}""");
         string payment = await node.EnqueueAsync(_orders);
         string shipment = await node.EnqueueAsync(shipments, "{}", payment);
         await node.KillAsync(_orders);
@@ -30,7 +31,9 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     {
         await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{node.NewQueue(shard)}}"}""");
         Reply batch = await node.Http.PostAsync(
-            $"/v1/queues/{_orders}/jobs", """{"jobs":[{"ref":"p","state":"dead"},{"payload":"ship","dependsOn":["#p"]}]}""");
+            $"/v1/queues/{_orders}/jobs",
+            """{"jobs":[{"ref":"p","state":"dead"},{"payload":"ship","dependsOn":["#p"]}]}"""
+        );
         string[] ids = [.. batch.Json["jobs"]!.AsArray().Select(job => (string)job!["id"]!)];
 
         Assert.Equal(200, (await node.RetryAsync(ids[0])).Status);
@@ -44,7 +47,11 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
         await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{node.NewQueue(0)}}"}""");
         string shipments = node.NewQueue(shard);
         string payment = await node.EnqueueAsync(_orders);
-        await node.FinishAsync(_orders, "nack", $$""" "dead":true,"then":[{"queue":"{{shipments}}","dependsOn":["{{payment}}"]}] """);
+        await node.FinishAsync(
+            _orders,
+            "nack",
+            $$""" "dead":true,"then":[{"queue":"{{shipments}}","dependsOn":["{{payment}}"]}] """
+        );
 
         Assert.Equal(200, (await node.RetryAsync(payment)).Status);
         await node.SucceedAsync(_orders);
@@ -55,7 +62,8 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     public async Task AMovedGroupKeepsItsOrderWhileItsHeadIsInBackOff(int shard)
     {
         string target = node.NewQueue(shard);
-        for (int i = 0; i < 3; i++) await node.EnqueueAsync(_orders, $$"""{"payload":{{i}},"group":"g"}""");
+        for (int i = 0; i < 3; i++)
+            await node.EnqueueAsync(_orders, $$"""{"payload":{{i}},"group":"g"}""");
         await node.FinishAsync(_orders, "nack", "\"delayMs\":3600000");
         await node.OperateAsync("/v1/jobs/bulk", $$"""{"filter":{"queue":"{{_orders}}"},"action":"move","to":"{{target}}"}""");
 
@@ -67,7 +75,9 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     {
         string letters = node.NewQueue(0);
         await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{letters}}"}""");
-        IEnumerable<string> pairs = Enumerable.Range(0, 500).Select(i => $$"""{"ref":"{{i}}","type":"pay"},{"dependsOn":["#{{i}}"]}""");
+        IEnumerable<string> pairs = Enumerable
+            .Range(0, 500)
+            .Select(i => $$"""{"ref":"{{i}}","type":"pay"},{"dependsOn":["#{{i}}"]}""");
         Reply batch = await node.Http.PostAsync($"/v1/queues/{_orders}/jobs", $$"""{"jobs":[{{string.Join(',', pairs)}}]}""");
 
         await node.OperateAsync("/v1/jobs/bulk", $$"""{"filter":{"queue":"{{_orders}}","type":"pay"},"action":"cancel"}""");
@@ -80,9 +90,11 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     public async Task ADeadLetterFollowsEachDeadLetterQueueUntilThatWouldBeACycle(int shard)
     {
         string[] queues = [_orders, node.NewQueue(shard), node.NewQueue(0)];
-        for (int i = 0; i < queues.Length; i++) await node.ConfigureAsync(queues[i], $$"""{"deadLetterQueue":"{{queues[(i + 1) % 3]}}"}""");
+        for (int i = 0; i < queues.Length; i++)
+            await node.ConfigureAsync(queues[i], $$"""{"deadLetterQueue":"{{queues[(i + 1) % 3]}}"}""");
         await node.EnqueueAsync(_orders);
-        foreach (string queue in queues) await node.KillAsync(queue);
+        foreach (string queue in queues)
+            await node.KillAsync(queue);
 
         JsonNode last = Assert.Single((await node.Http.GetReplyAsync($"/v1/jobs?queue={queues[2]}")).Json["jobs"]!.AsArray())!;
         Assert.Equal(("dead", queues[1]), ((string?)last["state"], (string?)last["origin"]!["queue"]));
@@ -97,13 +109,22 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     public async Task ACopyKeepsWhatItsProducerSetAndShowsItsKeyWithoutHoldingIt(int shard, bool isDeadLetter)
     {
         string target = node.NewQueue(shard);
-        if (isDeadLetter) await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{target}}"}""");
+        if (isDeadLetter)
+            await node.ConfigureAsync(_orders, $$"""{"deadLetterQueue":"{{target}}"}""");
         await node.EnqueueAsync(_orders, """{"unique":{"key":"k"},"maxAttempts":7,"timeoutMs":20000,"group":"g","priority":3}""");
-        if (isDeadLetter) await node.KillAsync(_orders);
-        else await node.OperateAsync("/v1/jobs/bulk", $$"""{"filter":{"queue":"{{_orders}}"},"action":"move","to":"{{target}}"}""");
+        if (isDeadLetter)
+            await node.KillAsync(_orders);
+        else
+            await node.OperateAsync(
+                "/v1/jobs/bulk",
+                $$"""{"filter":{"queue":"{{_orders}}"},"action":"move","to":"{{target}}"}"""
+            );
 
         JsonNode copy = await node.LeaseAsync(target);
-        Assert.Equal(("k", 7, "g", 3), ((string?)copy["uniqueKey"], (int?)copy["maxAttempts"], (string?)copy["group"], (int?)copy["priority"]));
+        Assert.Equal(
+            ("k", 7, "g", 3),
+            ((string?)copy["uniqueKey"], (int?)copy["maxAttempts"], (string?)copy["group"], (int?)copy["priority"])
+        );
         Assert.Equal(20_000, (int?)copy["lease"]!["remainingMs"]);
         Assert.NotEqual((string?)copy["id"], await node.EnqueueAsync(target, """{"unique":{"key":"k"}}"""));
     }
@@ -112,7 +133,10 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     public async Task ACopyTakesTheDefaultsOfItsNewQueueAndNotThoseOfItsOldOne(int shard)
     {
         string letters = node.NewQueue(shard);
-        await node.ConfigureAsync(_orders, $$"""{"defaults":{"timeoutMs":10000,"maxAttempts":2},"deadLetterQueue":"{{letters}}"}""");
+        await node.ConfigureAsync(
+            _orders,
+            $$"""{"defaults":{"timeoutMs":10000,"maxAttempts":2},"deadLetterQueue":"{{letters}}"}"""
+        );
         await node.ConfigureAsync(letters, """{"defaults":{"timeoutMs":20000,"maxAttempts":9}}""");
         await node.EnqueueAsync(_orders, """{"maxAttempts":1}""");
         await node.KillAsync(_orders);

@@ -10,20 +10,31 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
     public async Task AJobStartsAfterItsDependenciesAndReceivesTheirResults()
     {
         string other = await EnqueueAsync("parts", "{}");
-        Reply batch = await node.Http.PostAsync("/v1/queues/whole/jobs", $$"""{"jobs":[{"ref":"a"},{"dependsOn":["#a","{{other}}"]}]}""");
+        Reply batch = await node.Http.PostAsync(
+            "/v1/queues/whole/jobs",
+            $$"""{"jobs":[{"ref":"a"},{"dependsOn":["#a","{{other}}"]}]}"""
+        );
         string[] ids = [.. batch.Json["jobs"]!.AsArray().Select(job => job!["id"]!.GetValue<string>())];
         JsonNode waiting = await JobAsync(ids[1]);
         Assert.Equal(("blocked", "dependency"), (Text(waiting, "state"), Text(waiting, "reason")));
-        Assert.Equal($$"""[{"id":"{{ids[0]}}","state":"ready","open":true},{"id":"{{other}}","state":"ready","open":true}]""", waiting["dependencies"]!.ToJsonString());
+        Assert.Equal(
+            $$"""[{"id":"{{ids[0]}}","state":"ready","open":true},{"id":"{{other}}","state":"ready","open":true}]""",
+            waiting["dependencies"]!.ToJsonString()
+        );
         Assert.Equal($$"""["{{ids[1]}}"]""", (await JobAsync(other))["dependents"]!.ToJsonString());
 
         await AckAsync("whole", ""","result":[ 1.0 ]""");
         Assert.Equal("blocked", Text(await JobAsync(ids[1]), "state"));
         await AckAsync("parts");
         Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["whole"]}""");
-        Assert.Contains($$"""[{"id":"{{ids[0]}}","state":"succeeded","result":[ 1.0 ]},{"id":"{{other}}","state":"succeeded"}]""", leased.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            $$"""[{"id":"{{ids[0]}}","state":"succeeded","result":[ 1.0 ]},{"id":"{{other}}","state":"succeeded"}]""",
+            leased.Text,
+            StringComparison.Ordinal
+        );
         Assert.Null((await JobAsync(other))["dependents"]);
-        foreach (JsonNode? job in (await node.Http.GetReplyAsync("/v1/jobs?queue=whole")).Json["jobs"]!.AsArray()) Assert.Null(job!["dependencies"]);
+        foreach (JsonNode? job in (await node.Http.GetReplyAsync("/v1/jobs?queue=whole")).Json["jobs"]!.AsArray())
+            Assert.Null(job!["dependencies"]);
     }
 
     [Theory]
@@ -54,7 +65,10 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
 
         string token = await TokenAsync("ends");
         string then = body.Contains("jobs", StringComparison.Ordinal) ? "nothing" : gone;
-        Reply ack = await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}","then":[{"queue":"next","dependsOn":["{{then}}"]}]}]}""");
+        Reply ack = await node.Http.PostAsync(
+            "/v1/leases/ack",
+            $$"""{"acks":[{"token":"{{token}}","then":[{"queue":"next","dependsOn":["{{then}}"]}]}]}"""
+        );
         JsonNode result = ack.Json["results"]![0]!;
         Assert.Equal(("invalid", "job_not_found"), (Text(result, "status"), Text(result, "code")));
         Assert.StartsWith("/then/0/dependsOn", Text(result, "detail"), StringComparison.Ordinal);
@@ -66,12 +80,18 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"queue":"q","job":{"ref":"a"},"cron":"@daily"}""", "/job/ref")]
     public async Task AScheduledJobCannotHaveDependencies(string body, string pointer)
     {
-        Reply reply = await node.Http.SendAsync(HttpMethod.Put, "/v1/schedules/s", Encoding.UTF8.GetBytes(body), "application/json");
+        Reply reply = await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/schedules/s",
+            Encoding.UTF8.GetBytes(body),
+            "application/json"
+        );
         Assert.Equal(400, reply.Status);
         Assert.Equal([pointer], reply.Pointers);
     }
 
-    private async Task<string> EnqueueAsync(string queue, string job) => Text((await node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json, "id");
+    private async Task<string> EnqueueAsync(string queue, string job) =>
+        Text((await node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)).Json, "id");
 
     private async Task<JsonNode> JobAsync(string id) => (await node.Http.GetReplyAsync($"/v1/jobs/{id}")).Json;
 
@@ -86,7 +106,10 @@ public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
 
     private async Task AckAsync(string queue, string fields = "")
     {
-        Reply reply = await node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{await LeaseAsync(queue)}}"{{fields}}}]}""");
+        Reply reply = await node.Http.PostAsync(
+            "/v1/leases/ack",
+            $$"""{"acks":[{"token":"{{await LeaseAsync(queue)}}"{{fields}}}]}"""
+        );
         Assert.Equal("ok", Text(reply.Json["results"]![0]!, "status"));
     }
 

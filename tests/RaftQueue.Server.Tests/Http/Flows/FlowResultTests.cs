@@ -17,18 +17,23 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
     {
         string queue = node.NewQueue(shard);
         var parts = new List<string>();
-        for (int i = 0; i < 5; i++) parts.Add(await node.EnqueueAsync(queue, """{"keepMs":0}"""));
+        for (int i = 0; i < 5; i++)
+            parts.Add(await node.EnqueueAsync(queue, """{"keepMs":0}"""));
         string join = await node.EnqueueAsync(_joins, "{}", [.. parts]);
         await node.SucceedAsync(queue, "0");
         await node.KillAsync(queue);
         await node.AwaitAsync(join, "dead");
-        for (int i = 2; i < 5; i++) await node.SucceedAsync(queue, $"{i}");
+        for (int i = 2; i < 5; i++)
+            await node.SucceedAsync(queue, $"{i}");
         Assert.Equal(404, (await node.Http.GetReplyAsync($"/v1/jobs/{parts[4]}")).Status);
 
         await node.RetryAsync(parts[1]);
         await node.RetryAsync(join);
         await node.SucceedAsync(queue, "1");
-        Assert.Equal([0, 1, 2, 3, 4], (await node.LeaseAsync(_joins))["dependencies"]!.AsArray().Select(part => (int?)part!["result"]));
+        Assert.Equal(
+            [0, 1, 2, 3, 4],
+            (await node.LeaseAsync(_joins))["dependencies"]!.AsArray().Select(part => (int?)part!["result"])
+        );
     }
 
     [Theory, MemberData(nameof(Shards))]
@@ -71,10 +76,12 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
         const int LargeResults = 9;
         string queue = node.NewQueue(shard);
         var parts = new List<string>();
-        for (int i = 0; i < LargeResults + 3; i++) parts.Add(await node.EnqueueAsync(queue));
+        for (int i = 0; i < LargeResults + 3; i++)
+            parts.Add(await node.EnqueueAsync(queue));
         string join = await node.EnqueueAsync(_joins, """{"onDependencyFailure":"run"}""", [.. parts]);
         string large = new('x', 1_000_000);
-        for (int i = 0; i < LargeResults; i++) await node.SucceedAsync(queue, $"\"{large}\"");
+        for (int i = 0; i < LargeResults; i++)
+            await node.SucceedAsync(queue, $"\"{large}\"");
         await node.KillAsync(queue);
         await node.CancelAsync(parts[^2]);
         JsonNode last = await node.LeaseAsync(queue);
@@ -91,7 +98,7 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
         Assert.Equal(expected, leased.TakeLast(4).Select(part => part!.ToJsonString()));
 
         var paged = new List<JsonNode?>();
-        for (string? query = ""; query is not null;)
+        for (string? query = ""; query is not null; )
         {
             JsonNode page = (await node.Http.GetReplyAsync($"/v1/jobs/{join}/dependencies?limit=10{query}")).Json;
             paged.AddRange(page["dependencies"]!.AsArray());

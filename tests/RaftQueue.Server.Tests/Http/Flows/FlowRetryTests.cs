@@ -55,8 +55,10 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     {
         string shipments = node.NewQueue(shard);
         var jobs = new List<string>();
-        for (int i = 0; i < 10; i++) jobs.Add(await node.EnqueueAsync(shipments, "{}", await node.EnqueueAsync(_payments, """{"state":"dead"}""")));
-        foreach (string job in jobs) await node.AwaitAsync(job, "dead");
+        for (int i = 0; i < 10; i++)
+            jobs.Add(await node.EnqueueAsync(shipments, "{}", await node.EnqueueAsync(_payments, """{"state":"dead"}""")));
+        foreach (string job in jobs)
+            await node.AwaitAsync(job, "dead");
 
         await node.OperateAsync($"/v1/queues/{shipments}/redrive");
         await node.AssertNothingToLeaseAsync(shipments);
@@ -157,7 +159,9 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
         string first = await node.EnqueueAsync(_payments, """{"unique":{"key":"k"}}""");
         string second = await node.EnqueueAsync(node.NewQueue(shard), "{}", first);
         Reply reply = await node.Http.PostAsync(
-            $"/v1/queues/{_payments}/jobs", $$"""{"unique":{"key":"k","onConflict":"replace"},"dependsOn":["{{second}}"]}""");
+            $"/v1/queues/{_payments}/jobs",
+            $$"""{"unique":{"key":"k","onConflict":"replace"},"dependsOn":["{{second}}"]}"""
+        );
         Assert.Equal((false, "ready"), ((bool?)reply.Json["replaced"], (string?)reply.Json["state"]));
     }
 }

@@ -22,13 +22,19 @@ public sealed class TwoShardNode : IAsyncLifetime
         while (true)
         {
             string name = $"q{Interlocked.Increment(ref _lastQueue)}";
-            if (QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard) return name;
+            if (QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard)
+                return name;
         }
     }
 
     public async Task ConfigureAsync(string queue, string settings)
     {
-        Reply reply = await Http.SendAsync(HttpMethod.Patch, $"/v1/queues/{queue}", Encoding.UTF8.GetBytes(settings), "application/json");
+        Reply reply = await Http.SendAsync(
+            HttpMethod.Patch,
+            $"/v1/queues/{queue}",
+            Encoding.UTF8.GetBytes(settings),
+            "application/json"
+        );
         Assert.True(reply.Status < 300, reply.Text);
     }
 
@@ -38,7 +44,8 @@ public sealed class TwoShardNode : IAsyncLifetime
     public async Task<string> EnqueueAsync(string queue, string job = "{}", params string[] dependsOn)
     {
         JsonNode body = JsonNode.Parse(job)!;
-        if (dependsOn.Length > 0) body["dependsOn"] = new JsonArray([.. dependsOn.Select(id => (JsonNode)id)]);
+        if (dependsOn.Length > 0)
+            body["dependsOn"] = new JsonArray([.. dependsOn.Select(id => (JsonNode)id)]);
         Reply reply = await Http.PostAsync($"/v1/queues/{queue}/jobs", body.ToJsonString());
         Assert.True(reply.Status < 300, reply.Text);
         return (string)reply.Json["id"]!;
@@ -52,10 +59,14 @@ public sealed class TwoShardNode : IAsyncLifetime
 
     /// <summary>Leases one job from the queue, waiting if none is ready.</summary>
     public async Task<JsonNode> LeaseAsync(string queue) =>
-        Assert.Single((await Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":30000}""")).Json["jobs"]!.AsArray())!;
+        Assert.Single(
+            (await Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":30000}""")).Json["jobs"]!.AsArray()
+        )!;
 
     public async Task AssertNothingToLeaseAsync(string queue) =>
-        Assert.Empty((await Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"pullAheadMs":60000}""")).Json["jobs"]!.AsArray());
+        Assert.Empty(
+            (await Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"pullAheadMs":60000}""")).Json["jobs"]!.AsArray()
+        );
 
     public Task SucceedAsync(string queue, string result = "1") => FinishAsync(queue, "ack", $"\"result\":{result}");
 
@@ -77,7 +88,8 @@ public sealed class TwoShardNode : IAsyncLifetime
         for (int poll = 0; ; poll++)
         {
             JsonNode current = (await Http.GetReplyAsync(path)).Json;
-            if ((string?)current["state"] == state) return current;
+            if ((string?)current["state"] == state)
+                return current;
             Assert.True(poll < 1_500, $"Did not become {state}: {current.ToJsonString()}");
             await Task.Delay(20);
         }
@@ -87,7 +99,10 @@ public sealed class TwoShardNode : IAsyncLifetime
     public async Task FinishAsync(string queue, string verb, string fields)
     {
         JsonNode job = await LeaseAsync(queue);
-        Reply reply = await Http.PostAsync($"/v1/leases/{verb}", $$"""{"{{verb}}s":[{"token":"{{job["lease"]!["token"]}}",{{fields}}}]}""");
+        Reply reply = await Http.PostAsync(
+            $"/v1/leases/{verb}",
+            $$"""{"{{verb}}s":[{"token":"{{job["lease"]!["token"]}}",{{fields}}}]}"""
+        );
         Assert.Equal("ok", (string?)reply.Json["results"]![0]!["status"]);
     }
 }

@@ -39,20 +39,26 @@ internal sealed class BeanstalkdPeer : IPeer
 
     public async Task<string> EnqueueAsync() => IdOf((await ExecuteAsync(connection => connection.ExecuteAsync(Put)))[0]);
 
-    public Task EnqueueBatchAsync(int jobs) => ExecuteAsync(connection => connection.ExecuteAsync([.. Enumerable.Repeat(Put, jobs)]));
+    public Task EnqueueBatchAsync(int jobs) =>
+        ExecuteAsync(connection => connection.ExecuteAsync([.. Enumerable.Repeat(Put, jobs)]));
 
     /// <summary>Uses a single connection, because only the connection that reserved a job can delete it.</summary>
-    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs) => await ExecuteAsync(async connection =>
-    {
-        string[] reserved = await connection.ExecuteAsync(["reserve-with-timeout 1", .. Enumerable.Repeat("reserve-with-timeout 0", maxJobs - 1)]);
-        string[] ids = [.. reserved.Where(response => response != "TIMED_OUT").Select(IdOf)];
-        await connection.ExecuteAsync([.. ids.Select(id => $"delete {id}")]);
-        return ids;
-    });
+    public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs) =>
+        await ExecuteAsync(async connection =>
+        {
+            string[] reserved = await connection.ExecuteAsync([
+                "reserve-with-timeout 1",
+                .. Enumerable.Repeat("reserve-with-timeout 0", maxJobs - 1),
+            ]);
+            string[] ids = [.. reserved.Where(response => response != "TIMED_OUT").Select(IdOf)];
+            await connection.ExecuteAsync([.. ids.Select(id => $"delete {id}")]);
+            return ids;
+        });
 
     public ValueTask DisposeAsync()
     {
-        foreach (Connection connection in _all) connection.Dispose();
+        foreach (Connection connection in _all)
+            connection.Dispose();
         return ValueTask.CompletedTask;
     }
 
@@ -77,14 +83,18 @@ internal sealed class BeanstalkdPeer : IPeer
         /// <exception cref="IOException">A command was rejected.</exception>
         public async Task<string[]> ExecuteAsync(params string[] commands)
         {
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(command => $"{command}\r\n"))));
+            await client
+                .GetStream()
+                .WriteAsync(Encoding.ASCII.GetBytes(string.Concat(commands.Select(command => $"{command}\r\n"))));
             string[] responses = new string[commands.Length];
             for (int i = 0; i < responses.Length; i++)
             {
                 responses[i] = await _responses.ReadLineAsync() ?? "nothing";
                 string word = responses[i].Split(' ')[0];
-                if (!SuccessResponses.Contains(word)) throw new IOException($"beanstalkd responded with {responses[i]} to {commands[i]}");
-                if (word == "RESERVED") await _responses.ReadLineAsync(); // skip the payload
+                if (!SuccessResponses.Contains(word))
+                    throw new IOException($"beanstalkd responded with {responses[i]} to {commands[i]}");
+                if (word == "RESERVED")
+                    await _responses.ReadLineAsync(); // skip the payload
             }
 
             return responses;

@@ -24,21 +24,23 @@ internal static class Comparison
     private static readonly Row[] Rows =
     [
         new("enqueue, lease, ack: one job per call, 1,000 concurrent calls", CycleAsync),
-        new("enqueue: one job per call, 1,000 concurrent calls", (peer, duration) => CallRate.MeasureAsync(Callers, duration, async () =>
-        {
-            await peer.EnqueueAsync();
-            return 1;
-        })),
+        new("enqueue: one job per call, 1,000 concurrent calls", (peer, duration) =>
+            CallRate.MeasureAsync(Callers, duration, async () =>
+            {
+                await peer.EnqueueAsync();
+                return 1;
+            })
+        ),
         new("enqueue in batches of 100", (peer, duration) => CallRate.MeasureAsync(BatchCallers, duration, async () =>
-        {
-            await peer.EnqueueBatchAsync(Batch);
-            return Batch;
-        })),
+            {
+                await peer.EnqueueBatchAsync(Batch);
+                return Batch;
+            })),
         new("enqueue, lease, ack in batches of 100", (peer, duration) => CallRate.MeasureAsync(BatchCallers, duration, async () =>
-        {
-            await peer.EnqueueBatchAsync(Batch);
-            return (await peer.FinishAsync(Batch)).Count;
-        })),
+            {
+                await peer.EnqueueBatchAsync(Batch);
+                return (await peer.FinishAsync(Batch)).Count;
+            })),
         new("one enqueue at a time, median", MedianAsync, IsTime: true),
     ];
 
@@ -50,7 +52,15 @@ internal static class Comparison
     /// <param name="rounds">The number of measured rounds per row, after the warm-up.</param>
     /// <param name="duration">The duration of a round.</param>
     /// <param name="results">The path of the results file.</param>
-    public static async Task MeasureAsync(string peer, string address, string name, string servers, int rounds, TimeSpan duration, string results)
+    public static async Task MeasureAsync(
+        string peer,
+        string address,
+        string name,
+        string servers,
+        int rounds,
+        TimeSpan duration,
+        string results
+    )
     {
         for (int row = 0; row < Rows.Length; row++)
         {
@@ -58,7 +68,12 @@ internal static class Comparison
             await using IPeer theirs = await Peers[peer](address, $"row{row}");
             // The first row exercises almost all of the code that the other rows use, so they need less warm-up.
             int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
-            (double one, double other) = await CallRate.CompareAsync(warmUpRounds, rounds, () => Rows[row].MeasureAsync(ours, duration), () => Rows[row].MeasureAsync(theirs, duration));
+            (double one, double other) = await CallRate.CompareAsync(
+                warmUpRounds,
+                rounds,
+                () => Rows[row].MeasureAsync(ours, duration),
+                () => Rows[row].MeasureAsync(theirs, duration)
+            );
             Console.WriteLine($"        {Rows[row].Name}: RaftQueue {Rows[row].Text(one)}, {name} {Rows[row].Text(other)}");
             File.AppendAllLines(results, [$"{name}\t{row}\t{one:R}\t{other:R}"]);
         }
@@ -67,8 +82,12 @@ internal static class Comparison
     /// <summary>Prints the results file written by <see cref="MeasureAsync"/> as a Markdown table.</summary>
     public static void Print(string results)
     {
-        List<Result> all = [.. File.ReadLines(results).Select(line => line.Split('\t'))
-            .Select(parts => new Result(parts[0], Rows[int.Parse(parts[1])], double.Parse(parts[2]), double.Parse(parts[3])))];
+        List<Result> all =
+        [
+            .. File.ReadLines(results)
+                .Select(line => line.Split('\t'))
+                .Select(parts => new Result(parts[0], Rows[int.Parse(parts[1])], double.Parse(parts[2]), double.Parse(parts[3]))),
+        ];
         List<string> names = [.. all.Select(result => result.Peer).Distinct()];
         Console.WriteLine();
         Console.WriteLine($"| | RaftQueue, three nodes | {string.Join(" | ", names)} |");
@@ -76,17 +95,23 @@ internal static class Comparison
         foreach (IGrouping<Row, Result> row in all.GroupBy(result => result.Row))
         {
             string ours = row.Key.Text(CallRate.Median(row.Select(result => result.Ours)));
-            IEnumerable<string> theirs = names.Select(name => row.SingleOrDefault(result => result.Peer == name))
+            IEnumerable<string> theirs = names
+                .Select(name => row.SingleOrDefault(result => result.Peer == name))
                 .Select(result => result is null ? "" : $"{row.Key.Text(result.Theirs)} ({Rounded(result.TimesAsFast, 2):0.##})");
             Console.WriteLine($"| {row.Key.Name} | {ours} | {string.Join(" | ", theirs)} |");
         }
 
         Console.WriteLine();
-        Console.WriteLine("In parentheses: RaftQueue's speed relative to the competitor in the same rounds. The RaftQueue column is the median across all comparisons.");
+        Console.WriteLine(
+            "In parentheses: RaftQueue's speed relative to the competitor in the same rounds. "
+                + "The RaftQueue column is the median across all comparisons."
+        );
         Console.WriteLine("Three nodes acknowledge a job once a majority has it on disk. A single node has no replicas.");
         foreach (IGrouping<string, Result> peer in all.Where(result => result.TimesAsFast < 1).GroupBy(result => result.Peer))
         {
-            Console.WriteLine($"{peer.Key}: faster than RaftQueue at {string.Join("; ", peer.Select(result => $"\"{result.Row.Name}\""))}.");
+            Console.WriteLine(
+                $"{peer.Key}: faster than RaftQueue at {string.Join("; ", peer.Select(result => $"\"{result.Row.Name}\""))}."
+            );
         }
     }
 
@@ -97,7 +122,8 @@ internal static class Comparison
     {
         using var stop = new CancellationTokenSource();
         var finished = new ConcurrentDictionary<string, TaskCompletionSource>();
-        TaskCompletionSource Completion(string id) => finished.GetOrAdd(id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        TaskCompletionSource Completion(string id) =>
+            finished.GetOrAdd(id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         Task working = peer.WorkAsync(id => Completion(id).TrySetResult(), stop.Token);
         Task<double> measuring = CallRate.MeasureAsync(Callers, duration, async () =>
         {
@@ -107,7 +133,8 @@ internal static class Comparison
             return 1;
         });
         // rethrow the exception that stopped the workers
-        if (await Task.WhenAny(measuring, working) == working) await working;
+        if (await Task.WhenAny(measuring, working) == working)
+            await working;
         await stop.CancelAsync();
         await working;
         return await measuring;

@@ -25,13 +25,20 @@ internal interface IPeer : IAsyncDisposable
     /// </summary>
     /// <param name="finished">Receives the id of each finished job.</param>
     /// <param name="stop">Signaled when no jobs remain.</param>
-    Task WorkAsync(Action<string> finished, CancellationToken stop) => Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            IReadOnlyList<string> ids = await FinishAsync(250);
-            foreach (string id in ids) finished(id);
-            if (ids.Count == 0) await Task.Delay(1, CancellationToken.None);
-        }
-    }));
+    Task WorkAsync(Action<string> finished, CancellationToken stop) =>
+        Task.WhenAll(
+            Enumerable
+                .Range(0, 4)
+                .Select(async _ =>
+                {
+                    while (!stop.IsCancellationRequested)
+                    {
+                        IReadOnlyList<string> ids = await FinishAsync(250);
+                        foreach (string id in ids)
+                            finished(id);
+                        if (ids.Count == 0)
+                            await Task.Delay(1, CancellationToken.None);
+                    }
+                })
+        );
 }

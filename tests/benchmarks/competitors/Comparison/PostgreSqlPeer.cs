@@ -16,12 +16,20 @@ internal sealed class PostgreSqlPeer(NpgsqlDataSource database, string table) : 
     {
         // Multiplexing pipelines the statements of all callers over shared connections. It is twice as fast as one connection per
         // call.
-        var settings = new NpgsqlConnectionStringBuilder(address) { MaxPoolSize = 50, Multiplexing = true, MaxAutoPrepare = 10, AutoPrepareMinUsages = 1 };
+        var settings = new NpgsqlConnectionStringBuilder(address)
+        {
+            MaxPoolSize = 50,
+            Multiplexing = true,
+            MaxAutoPrepare = 10,
+            AutoPrepareMinUsages = 1,
+        };
         NpgsqlDataSource database = NpgsqlDataSource.Create(settings);
-        await using NpgsqlCommand create = database.CreateCommand($"""
+        await using NpgsqlCommand create = database.CreateCommand(
+            $"""
             create table {table} (
                 id bigint generated always as identity primary key, payload text not null, locked_until timestamptz not null default '-infinity')
-            """);
+            """
+        );
         await create.ExecuteNonQueryAsync();
         return new PostgreSqlPeer(database, table);
     }
@@ -43,17 +51,21 @@ internal sealed class PostgreSqlPeer(NpgsqlDataSource database, string table) : 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
         var ids = new List<long>();
-        await using NpgsqlCommand lease = database.CreateCommand($"""
+        await using NpgsqlCommand lease = database.CreateCommand(
+            $"""
             update {table} set locked_until = now() + interval '30 seconds' where id = any(array(
                 select id from {table} where locked_until < now() order by id limit $1 for update skip locked)) returning id, payload
-            """);
+            """
+        );
         lease.Parameters.AddWithValue(maxJobs);
         await using (NpgsqlDataReader leased = await lease.ExecuteReaderAsync())
         {
-            while (await leased.ReadAsync()) ids.Add(leased.GetInt64(0));
+            while (await leased.ReadAsync())
+                ids.Add(leased.GetInt64(0));
         }
 
-        if (ids.Count == 0) return [];
+        if (ids.Count == 0)
+            return [];
         await using NpgsqlCommand finish = database.CreateCommand($"delete from {table} where id = any($1)");
         finish.Parameters.AddWithValue(ids);
         await finish.ExecuteNonQueryAsync();

@@ -6,7 +6,15 @@ using RaftQueue.Competitors;
 switch (args)
 {
     case ["measure", var peer, var address, var name, var servers, var rounds, var seconds, var results]:
-        await Comparison.MeasureAsync(peer, address, name, servers, int.Parse(rounds), TimeSpan.FromSeconds(int.Parse(seconds)), results);
+        await Comparison.MeasureAsync(
+            peer,
+            address,
+            name,
+            servers,
+            int.Parse(rounds),
+            TimeSpan.FromSeconds(int.Parse(seconds)),
+            results
+        );
         return 0;
     case ["table", var results]:
         Comparison.Print(results);

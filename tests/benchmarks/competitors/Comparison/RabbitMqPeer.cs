@@ -27,9 +27,22 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
     public static async Task<IPeer> OpenAsync(string address, string queue)
     {
         IConnection connection = await new ConnectionFactory { Uri = new Uri(address) }.CreateConnectionAsync();
-        var confirms = new CreateChannelOptions(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true, outstandingPublisherConfirmationsRateLimiter: null);
-        IChannel[] publishers = await Task.WhenAll(Enumerable.Range(0, Publishers).Select(_ => connection.CreateChannelAsync(confirms)));
-        await publishers[0].QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, new Dictionary<string, object?> { ["x-queue-type"] = "quorum" });
+        var confirms = new CreateChannelOptions(
+            publisherConfirmationsEnabled: true,
+            publisherConfirmationTrackingEnabled: true,
+            outstandingPublisherConfirmationsRateLimiter: null
+        );
+        IChannel[] publishers = await Task.WhenAll(
+            Enumerable.Range(0, Publishers).Select(_ => connection.CreateChannelAsync(confirms))
+        );
+        await publishers[0]
+            .QueueDeclareAsync(
+                queue,
+                durable: true,
+                exclusive: false,
+                autoDelete: false,
+                new Dictionary<string, object?> { ["x-queue-type"] = "quorum" }
+            );
         return new RabbitMqPeer(connection, publishers, queue);
     }
 
@@ -37,7 +50,13 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
     {
         string id = Guid.NewGuid().ToString("N", CultureInfo.InvariantCulture);
         IChannel publisher = publishers[Random.Shared.Next(Publishers)];
-        await publisher.BasicPublishAsync("", queue, mandatory: false, new BasicProperties { MessageId = id, Persistent = true }, Body);
+        await publisher.BasicPublishAsync(
+            "",
+            queue,
+            mandatory: false,
+            new BasicProperties { MessageId = id, Persistent = true },
+            Body
+        );
         return id;
     }
 
@@ -45,7 +64,8 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        if (!_consumers.TryDequeue(out Consumer? consumer)) consumer = await Consumer.OpenAsync(connection, queue);
+        if (!_consumers.TryDequeue(out Consumer? consumer))
+            consumer = await Consumer.OpenAsync(connection, queue);
         IReadOnlyList<string> ids = await consumer.FinishAsync(maxJobs);
         _consumers.Enqueue(consumer);
         return ids;
@@ -55,7 +75,13 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
     public async Task WorkAsync(Action<string> finished, CancellationToken stop)
     {
         await using IChannel channel = await connection.CreateChannelAsync(
-            new CreateChannelOptions(publisherConfirmationsEnabled: false, publisherConfirmationTrackingEnabled: false, consumerDispatchConcurrency: 4), CancellationToken.None);
+            new CreateChannelOptions(
+                publisherConfirmationsEnabled: false,
+                publisherConfirmationTrackingEnabled: false,
+                consumerDispatchConcurrency: 4
+            ),
+            CancellationToken.None
+        );
         await channel.BasicQosAsync(0, 1000, global: false, CancellationToken.None);
         var consumer = new AsyncEventingBasicConsumer(channel);
         consumer.ReceivedAsync += async (_, message) =>
@@ -83,7 +109,8 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
             await channel.BasicQosAsync(0, Prefetch, global: false);
             var consumer = new Consumer(channel);
             var receiver = new AsyncEventingBasicConsumer(channel);
-            receiver.ReceivedAsync += (_, message) => consumer._messages.Writer.WriteAsync((message.DeliveryTag, message.BasicProperties.MessageId!)).AsTask();
+            receiver.ReceivedAsync += (_, message) =>
+                consumer._messages.Writer.WriteAsync((message.DeliveryTag, message.BasicProperties.MessageId!)).AsTask();
             await channel.BasicConsumeAsync(queue, autoAck: false, receiver);
             return consumer;
         }
@@ -99,7 +126,8 @@ internal sealed class RabbitMqPeer(IConnection connection, IChannel[] publishers
                 ids.Add(message.Id);
             }
 
-            if (ids.Count > 0) await channel.BasicAckAsync(last, multiple: true);
+            if (ids.Count > 0)
+                await channel.BasicAckAsync(last, multiple: true);
             return ids;
         }
     }

@@ -25,13 +25,19 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPee
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
         IReadOnlyList<Job> jobs = await client.LeaseAsync(new LeaseRequest([queue]) { MaxJobs = maxJobs });
-        if (jobs.Count > 0) await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
+        if (jobs.Count > 0)
+            await client.AckAsync([.. jobs.Select(job => new Ack(job.Lease!.Token!))]);
         return [.. jobs.Select(job => job.Id)];
     }
 
     public Task WorkAsync(Action<string> finished, CancellationToken stop)
     {
-        var options = new WorkerOptions { Queues = [queue], Concurrency = 1000, OnFinished = (run, _, _) => finished(run.Job.Id) };
+        var options = new WorkerOptions
+        {
+            Queues = [queue],
+            Concurrency = 1000,
+            OnFinished = (run, _, _) => finished(run.Job.Id),
+        };
         return new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(stop);
     }
 

@@ -25,8 +25,15 @@ internal sealed class RedisPeer(ConnectionMultiplexer connection, string stream)
 
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs)
     {
-        StreamEntry[] entries = await _database.StreamReadGroupAsync(stream, Group, "worker", StreamPosition.NewMessages, maxJobs);
-        if (entries.Length == 0) return [];
+        StreamEntry[] entries = await _database.StreamReadGroupAsync(
+            stream,
+            Group,
+            "worker",
+            StreamPosition.NewMessages,
+            maxJobs
+        );
+        if (entries.Length == 0)
+            return [];
         RedisValue[] ids = [.. entries.Select(entry => entry.Id)];
         await Task.WhenAll(_database.StreamAcknowledgeAsync(stream, Group, ids), _database.StreamDeleteAsync(stream, ids));
         return [.. ids.Select(id => id.ToString())];

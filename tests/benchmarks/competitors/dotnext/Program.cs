@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using RaftQueue.Harness;
 using RaftQueue.PeerOnDotNext.Comparison;
 using RaftQueue.PeerOnDotNext.Node;
-using RaftQueue.Harness;
 
 // Runs the comparison, or one of the DotNext nodes that the comparison starts. Usage:
 //   RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS UNMODIFIED
@@ -12,7 +12,9 @@ using RaftQueue.Harness;
 if (args is ["cluster", var directory, var first])
 {
     string name = $"DotNext {DotNextComparison.DotNextVersion}";
-    using Cluster cluster = Contestant.OnDotNext(name, unmodified: false).NewCluster(new ClusterPlan(directory, int.Parse(first, CultureInfo.InvariantCulture)));
+    using Cluster cluster = Contestant
+        .OnDotNext(name, unmodified: false)
+        .NewCluster(new ClusterPlan(directory, int.Parse(first, CultureInfo.InvariantCulture)));
     cluster.Start();
     var terminated = new TaskCompletionSource();
     using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
@@ -29,7 +31,10 @@ if (args[0] != "node")
 {
     try
     {
-        (int port, int rounds) = (int.Parse(args[2], CultureInfo.InvariantCulture), int.Parse(args[3], CultureInfo.InvariantCulture));
+        (int port, int rounds) = (
+            int.Parse(args[2], CultureInfo.InvariantCulture),
+            int.Parse(args[3], CultureInfo.InvariantCulture)
+        );
         return new DotNextComparison(args[0], args[1], port, rounds, unmodified: bool.Parse(args[4])).Run();
     }
     catch (Exception exception) when (exception is IOException or SocketException)

@@ -1,5 +1,5 @@
-using RaftQueue.PeerOnDotNext.Node;
 using RaftQueue.Harness;
+using RaftQueue.PeerOnDotNext.Node;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
@@ -19,10 +19,10 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
     /// <param name="name">The name in the table.</param>
     /// <param name="unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
     public static Contestant OnDotNext(string name, bool unmodified) => new(name, plan =>
-    {
-        Directory.CreateDirectory(plan.Directory);
-        return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, unmodified))]);
-    });
+        {
+            Directory.CreateDirectory(plan.Directory);
+            return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, unmodified))]);
+        });
 
     /// <summary>Runs this program as a node.</summary>
     private sealed class DotNextNode(ClusterPlan plan, int id, bool unmodified)
@@ -39,7 +39,8 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
                 plan.SlowHeartbeats ? SlowElectionMs : ElectionMs,
                 plan.SlowHeartbeats ? 0.9 : 0.5,
                 plan.SnapshotEvery,
-                unmodified);
+                unmodified
+            );
             return [Environment.ProcessPath!, "node", .. settings.ToArguments()];
         }
     }

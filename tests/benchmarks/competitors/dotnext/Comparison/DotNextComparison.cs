@@ -28,7 +28,9 @@ internal sealed class DotNextComparison(string program, string directory, int po
     private readonly List<string> _findings = [];
 
     public static string DotNextVersion =>
-        typeof(RaftCluster).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+        typeof(RaftCluster).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[
+            0
+        ];
 
     public int Run()
     {
@@ -41,9 +43,11 @@ internal sealed class DotNextComparison(string program, string directory, int po
         int width = _rows.Max(row => row[0].Length);
         int next = _rows.Max(row => row[1].Length);
         Console.WriteLine();
-        foreach (string[] row in _rows) Console.WriteLine($"{row[0].PadRight(width)}  {row[1].PadRight(next)}  {row[2]}".TrimEnd());
+        foreach (string[] row in _rows)
+            Console.WriteLine($"{row[0].PadRight(width)}  {row[1].PadRight(next)}  {row[2]}".TrimEnd());
         Console.WriteLine();
-        foreach (string finding in _findings) Console.WriteLine(finding);
+        foreach (string finding in _findings)
+            Console.WriteLine(finding);
         Console.WriteLine($"{_verdict.Passed} passed, {_verdict.Failed} failed");
         return _verdict.Failed == 0 && _verdict.Passed > 0 ? 0 : 1;
     }
@@ -56,8 +60,10 @@ internal sealed class DotNextComparison(string program, string directory, int po
             Console.Error.WriteLine($"five nodes: {one.Name}");
             (int confirmed, int lost, string? error) = RunTwoCopiesTrials(one);
             texts.Add($"{lost} of {confirmed}");
-            if (error is not null) _findings.Add($"{one.Name}, five nodes: {error}");
-            if (one == _both[0]) _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && error is null);
+            if (error is not null)
+                _findings.Add($"{one.Name}, five nodes: {error}");
+            if (one == _both[0])
+                _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && error is null);
         }
 
         AddRow("five nodes, two lost: confirmed writes lost", texts);
@@ -74,8 +80,10 @@ internal sealed class DotNextComparison(string program, string directory, int po
             for (int attempt = 0; attempt < MaxAttempts; attempt++)
             {
                 (bool isConfirmed, bool isLost) = new TwoCopies(one, Plan($"{one.Name} five {attempt}")).Run();
-                if (isConfirmed) confirmed++;
-                if (isLost) return (confirmed, 1, null);
+                if (isConfirmed)
+                    confirmed++;
+                if (isLost)
+                    return (confirmed, 1, null);
             }
 
             return (confirmed, 0, null);
@@ -97,24 +105,43 @@ internal sealed class DotNextComparison(string program, string directory, int po
             _findings.AddRange(result.Findings.Select(finding => $"{one.Name}, {name}: {finding}"));
         }
 
-        AddRow($"{name}: confirmed jobs lost", results.Select(result => $"{(result.Lost is { } lost ? Text(lost) : "?")} of {Text(result.Confirmed)}"));
-        AddRow("  next confirmed write: median / max", results.Select(result => result.Next.Count == 0
-            ? "none"
-            : $"{Text(Figures.Median(result.Next.Select(time => time.TotalMilliseconds)))} / {Text(result.Next.Max().TotalMilliseconds)} ms of {result.Next.Count}"));
-        _verdict.Check($"{name}: {_both[0].Name} lost data or returned an incorrect response", results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 });
+        AddRow(
+            $"{name}: confirmed jobs lost",
+            results.Select(result => $"{(result.Lost is { } lost ? Text(lost) : "?")} of {Text(result.Confirmed)}")
+        );
+        AddRow(
+            "  next confirmed write: median / max",
+            results.Select(result =>
+                result.Next.Count == 0
+                    ? "none"
+                    : $"{Text(Figures.Median(result.Next.Select(time => time.TotalMilliseconds)))} / "
+                        + $"{Text(result.Next.Max().TotalMilliseconds)} ms of {result.Next.Count}"
+            )
+        );
+        _verdict.Check(
+            $"{name}: {_both[0].Name} lost data or returned an incorrect response",
+            results[0] is { Lost: 0, Confirmed: > 0, Findings.Count: 0 }
+        );
         _verdict.Check($"{name}: {_both[1].Name} was not tested", results[1].Confirmed > 0);
     }
 
     private void CompareSpeeds()
     {
-        Cluster[] clusters = [.. _both.Select((one, at) => one.NewCluster(Plan($"{one.Name} speed") with { Port = port + (at * PortsPerCluster) }))];
+        Cluster[] clusters =
+        [
+            .. _both.Select((one, at) => one.NewCluster(Plan($"{one.Name} speed") with { Port = port + (at * PortsPerCluster) })),
+        ];
         Console.Error.WriteLine("speeds");
         try
         {
-            foreach (Cluster cluster in clusters) cluster.Start();
+            foreach (Cluster cluster in clusters)
+                cluster.Start();
             var speeds = new Speeds(program, clusters);
             IReadOnlyList<Speed> one = speeds.Measure(connections: 1, batch: 1, SpeedRounds);
-            AddRow("one writer: p50 / p99", one.Select(speed => string.Create(CultureInfo.InvariantCulture, $"{speed.P50Ms:0.0} / {speed.P99Ms:0.0} ms")));
+            AddRow(
+                "one writer: p50 / p99",
+                one.Select(speed => string.Create(CultureInfo.InvariantCulture, $"{speed.P50Ms:0.0} / {speed.P99Ms:0.0} ms"))
+            );
             IReadOnlyList<Speed> many = speeds.Measure(connections: 64, batch: 1, SpeedRounds);
             AddRow("64 writers, one job per request", many.Select(speed => $"{Text(speed.JobsPerSecond)} jobs/s"));
             IReadOnlyList<Speed> batches = speeds.Measure(connections: 64, batch: 100, SpeedRounds);
@@ -123,7 +150,8 @@ internal sealed class DotNextComparison(string program, string directory, int po
         }
         finally
         {
-            foreach (Cluster cluster in clusters) cluster.Dispose();
+            foreach (Cluster cluster in clusters)
+                cluster.Dispose();
         }
     }
 

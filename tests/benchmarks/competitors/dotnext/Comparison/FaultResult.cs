@@ -7,4 +7,10 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 /// </param>
 /// <param name="Next">For each round, the time until the next write was confirmed.</param>
 /// <param name="Findings">The checkers' findings and any other errors.</param>
-internal sealed record FaultResult(Fault Fault, int Confirmed, int? Lost, IReadOnlyList<TimeSpan> Next, IReadOnlyList<string> Findings);
+internal sealed record FaultResult(
+    Fault Fault,
+    int Confirmed,
+    int? Lost,
+    IReadOnlyList<TimeSpan> Next,
+    IReadOnlyList<string> Findings
+);

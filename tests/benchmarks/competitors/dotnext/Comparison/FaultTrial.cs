@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using RaftQueue.Checkers;
 using RaftQueue.Consensus;
-using RaftQueue.Jobs;
 using RaftQueue.Harness;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
@@ -31,7 +31,8 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
             {
                 calls = load.Calls;
                 long start = Stopwatch.GetTimestamp();
-                for (int round = 0; round < rounds && Stopwatch.GetElapsedTime(start) < MaxDuration; round++) InjectFault(cluster, load);
+                for (int round = 0; round < rounds && Stopwatch.GetElapsedTime(start) < MaxDuration; round++)
+                    InjectFault(cluster, load);
             }
 
             return CheckHistory(cluster, calls);
@@ -60,7 +61,8 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
             case Fault.AllKilled:
                 cluster.KillAll();
                 from = load.Calls.NowNs();
-                foreach (ClusterNode node in cluster.All) node.Start();
+                foreach (ClusterNode node in cluster.All)
+                    node.Start();
                 AwaitWrite(load, from);
                 break;
             case Fault.LeaderFrozen:
@@ -90,11 +92,23 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         });
         var byNode = cluster.All.Zip(found).ToDictionary(pair => pair.First.Id, pair => pair.Second);
         // Jobs remain in the queue, so skip the check that all work was completed (P11).
-        List<string> findings = [.. HistoryVerifier.Verify(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
-            .Where(one => one is { Finding: not null, Property: not "P11" }).Select(one => one.Finding!)];
-        if (!same) findings.Add("the nodes' states did not converge");
+        List<string> findings =
+        [
+            .. HistoryVerifier
+                .Verify(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
+                .Where(one => one is { Finding: not null, Property: not "P11" })
+                .Select(one => one.Finding!),
+        ];
+        if (!same)
+            findings.Add("the nodes' states did not converge");
         List<JobId> confirmed = Confirmed(calls);
-        return new FaultResult(fault, confirmed.Count, confirmed.Count(job => found.Any(node => !node.ContainsKey(job))), _next, findings);
+        return new FaultResult(
+            fault,
+            confirmed.Count,
+            confirmed.Count(job => found.Any(node => !node.ContainsKey(job))),
+            _next,
+            findings
+        );
     }
 
     private static List<JobId> Confirmed(SharedHistory calls) =>

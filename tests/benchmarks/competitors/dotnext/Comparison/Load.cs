@@ -36,15 +36,20 @@ internal sealed class Load : IDisposable
     /// </summary>
     public TimeSpan? NextWriteAfter(long ns)
     {
-        long next = Calls.Calls().Where(call => call.InvokedNs >= ns && call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied })
-            .Select(call => call.ReturnedNs).DefaultIfEmpty(long.MaxValue).Min();
+        long next = Calls
+            .Calls()
+            .Where(call => call.InvokedNs >= ns && call is { Kind: OperationKind.Enqueue, End: OperationEnd.Applied })
+            .Select(call => call.ReturnedNs)
+            .DefaultIfEmpty(long.MaxValue)
+            .Min();
         return next == long.MaxValue ? null : TimeSpan.FromMicroseconds((next - ns) / 1_000.0);
     }
 
     public void Dispose()
     {
         _stopping = true;
-        foreach (Thread thread in _threads) thread.Join();
+        foreach (Thread thread in _threads)
+            thread.Join();
     }
 
     private Thread StartClient(ClusterNode node, Action<HistoryCaller, ClusterNode, Random> step)
@@ -60,7 +65,9 @@ internal sealed class Load : IDisposable
                 Thread.Sleep(random.Next(MaxThinkMs));
             }
         })
-        { IsBackground = true };
+        {
+            IsBackground = true,
+        };
         thread.Start();
         return thread;
     }
@@ -76,7 +83,8 @@ internal sealed class Load : IDisposable
     {
         foreach (Grant grant in caller.Lease(node, Queue, MaxJobs, LeaseMs, waitMs: 0).Grants)
         {
-            if (random.Next(10) > 0) caller.OnLease(node, OperationKind.Ack, grant, delayMs: null);
+            if (random.Next(10) > 0)
+                caller.OnLease(node, OperationKind.Ack, grant, delayMs: null);
         }
     }
 }

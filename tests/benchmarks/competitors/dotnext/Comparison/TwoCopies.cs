@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftQueue.Checkers;
-using RaftQueue.Jobs;
 using RaftQueue.Harness;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
@@ -30,13 +30,15 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             (ClusterNode lagging, ClusterNode second) = (followers[0], followers[1]);
             lagging.Send(Signals.Kill);
             lagging.WaitForExit();
-            for (int job = 0; job < JobsDuringOutage; job++) Enqueue(leader);
+            for (int job = 0; job < JobsDuringOutage; job++)
+                Enqueue(leader);
 
             // The second node learns from a heartbeat that the last job is committed, so the next heartbeat is seconds away.
             Waiting.ForSameState([leader, second]);
             lagging.Start();
             Waiting.Until(() => lagging.TryGet("/healthz/live", out _), "the stopped node did not restart");
-            foreach (ClusterNode node in followers.Skip(2)) node.Send(Signals.Stop);
+            foreach (ClusterNode node in followers.Skip(2))
+                node.Send(Signals.Stop);
             call = Enqueue(leader);
             cluster.KillAll();
             lost = [leader.Id, second.Id];
@@ -44,7 +46,8 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 
         using Cluster after = contestant.NewCluster(_plan);
         List<ClusterNode> rest = [.. after.All.Where(node => !lost.Contains(node.Id))];
-        foreach (ClusterNode node in rest) node.Start();
+        foreach (ClusterNode node in rest)
+            node.Start();
         AwaitWrite(after, rest);
         bool confirmed = call.End == OperationEnd.Applied;
         return (confirmed, confirmed && !ExistsOnAll(rest, call.Jobs[0]));
@@ -54,14 +57,22 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
     private ClusterNode AwaitWrite(Cluster cluster, IReadOnlyCollection<ClusterNode> among)
     {
         ClusterNode? leader = null;
-        Waiting.Until(() => Enqueue(leader = Waiting.ForLeader(cluster, among)).End == OperationEnd.Applied, "no write was confirmed");
+        Waiting.Until(
+            () => Enqueue(leader = Waiting.ForLeader(cluster, among)).End == OperationEnd.Applied,
+            "no write was confirmed"
+        );
         return leader!;
     }
 
     private Operation Enqueue(ClusterNode node)
     {
         using var caller = new HistoryCaller(client: 1, _calls, Waiting.DefaultTimeout);
-        return caller.Enqueue(node, "five", new RequestedJob { Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_calls.Calls().Count}\"") }, key: null);
+        return caller.Enqueue(
+            node,
+            "five",
+            new RequestedJob { Payload = string.Create(CultureInfo.InvariantCulture, $"\"job {_calls.Calls().Count}\"") },
+            key: null
+        );
     }
 
     /// <summary>Compares the payload too, because another job may reuse the id of a lost job.</summary>
@@ -70,6 +81,8 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
         Waiting.ForSameState(nodes);
         using var caller = new HistoryCaller(client: 2, _calls, Waiting.DefaultTimeout);
         JobId id = job.Job!.Value;
-        return nodes.All(node => caller.ReadAll(node, [id]).TryGetValue(id with { Slot = 0 }, out JobSnapshot? found) && found.Payload == job.Payload);
+        return nodes.All(node =>
+            caller.ReadAll(node, [id]).TryGetValue(id with { Slot = 0 }, out JobSnapshot? found) && found.Payload == job.Payload
+        );
     }
 }

@@ -14,7 +14,8 @@ internal static class Waiting
     /// <summary>Waits until the condition holds. Throws <see cref="IOException"/> on timeout.</summary>
     public static void Until(Func<bool> condition, string failureMessage)
     {
-        if (!TryWait(condition)) throw new IOException($"{failureMessage} within {DefaultTimeout.TotalSeconds} s");
+        if (!TryWait(condition))
+            throw new IOException($"{failureMessage} within {DefaultTimeout.TotalSeconds} s");
     }
 
     /// <summary>Waits until the given nodes report one of themselves as the leader, and returns that node.</summary>
@@ -26,18 +27,20 @@ internal static class Waiting
     }
 
     /// <summary>Waits until all nodes have applied their entire logs and have the same state. Returns false on timeout.</summary>
-    public static bool ForSameState(IReadOnlyCollection<ClusterNode> nodes) => TryWait(() =>
-    {
-        List<(long Last, long Applied, string Hash)?> states = [.. nodes.Select(node => node.State())];
-        return states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
-    });
+    public static bool ForSameState(IReadOnlyCollection<ClusterNode> nodes) =>
+        TryWait(() =>
+        {
+            List<(long Last, long Applied, string Hash)?> states = [.. nodes.Select(node => node.State())];
+            return states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
+        });
 
     private static bool TryWait(Func<bool> condition)
     {
         long start = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            if (Stopwatch.GetElapsedTime(start) > DefaultTimeout) return false;
+            if (Stopwatch.GetElapsedTime(start) > DefaultTimeout)
+                return false;
             Thread.Sleep(Poll);
         }
 

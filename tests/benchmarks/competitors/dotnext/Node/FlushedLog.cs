@@ -8,9 +8,16 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// DotNext's log, changed so that followers flush entries before acknowledging them. Without this fix, confirmed writes are lost
 /// when all processes die simultaneously.
 /// </summary>
-internal sealed class FlushedLog(WriteAheadLog.Options options, IStateMachine state) : WriteAheadLog(options, state), IAuditTrail<IRaftLogEntry>
+internal sealed class FlushedLog(WriteAheadLog.Options options, IStateMachine state)
+    : WriteAheadLog(options, state),
+        IAuditTrail<IRaftLogEntry>
 {
-    async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
+    async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(
+        ILogEntryProducer<TEntry> entries,
+        long startIndex,
+        bool skipCommitted,
+        CancellationToken token
+    )
     {
         await AppendAsync(entries, startIndex, skipCommitted, token);
         await FlushAsync(token);

@@ -37,7 +37,8 @@ internal sealed class Forwarding
 
         CancellationToken leaderChanged = _leaderChanged.Token;
         int leader = _peer.Leader;
-        if (leader == 0 || leader == _settings.Id) return false;
+        if (leader == 0 || leader == _settings.Id)
+            return false;
         await ForwardAsync(http, new Uri(_settings.HttpOf(leader), http.Request.Path), leaderChanged);
         return true;
     }
@@ -46,13 +47,15 @@ internal sealed class Forwarding
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, target) { Content = new StreamContent(http.Request.Body) };
         request.Content.Headers.ContentLength = http.Request.ContentLength;
-        if (http.Request.Headers.TraceParent is [{ } trace]) request.Headers.Add("traceparent", trace);
+        if (http.Request.Headers.TraceParent is [{ } trace])
+            request.Headers.Add("traceparent", trace);
         try
         {
             using HttpResponseMessage response = await _client.SendAsync(request, leaderChanged);
             byte[] body = await response.Content.ReadAsByteArrayAsync(leaderChanged);
             http.Response.StatusCode = (int)response.StatusCode;
-            if (response.Headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? index)) http.Response.Headers["RaftQueue-Index"] = index.Single();
+            if (response.Headers.TryGetValues("RaftQueue-Index", out IEnumerable<string>? index))
+                http.Response.Headers["RaftQueue-Index"] = index.Single();
             http.Response.ContentType = "application/json";
             http.Response.ContentLength = body.Length;
             await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted);

@@ -32,7 +32,8 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
     {
         get
         {
-            lock (_gate) return (_store.AppliedIndex.Value, _store.StateHash);
+            lock (_gate)
+                return (_store.AppliedIndex.Value, _store.StateHash);
         }
     }
 
@@ -43,21 +44,26 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
 
     public bool CanLease(IReadOnlyList<byte[]> queues)
     {
-        lock (_gate) return queues.Any(queue => _store.CanLease(queue, pullAheadMs: 0));
+        lock (_gate)
+            return queues.Any(queue => _store.CanLease(queue, pullAheadMs: 0));
     }
 
     public bool TryWriteJob(JobId job, PooledBuffer into)
     {
-        lock (_gate) return _store.TryWriteJob(job, withPayload: true, new MessagePackWriter(into));
+        lock (_gate)
+            return _store.TryWriteJob(job, withPayload: true, new MessagePackWriter(into));
     }
 
     protected override ValueTask<bool> ApplyAsync(LogEntry entry, CancellationToken token)
     {
         // DotNext's internal entries have no payload.
-        if (!entry.TryGetPayload(out ReadOnlySequence<byte> payload) || payload.IsEmpty) return new(false);
+        if (!entry.TryGetPayload(out ReadOnlySequence<byte> payload) || payload.IsEmpty)
+            return new(false);
         byte[] bytes = payload.ToArray();
-        lock (_gate) Apply(bytes);
-        if (snapshotEvery == 0) return new(false);
+        lock (_gate)
+            Apply(bytes);
+        if (snapshotEvery == 0)
+            return new(false);
         _entries.Add(bytes);
         return new(_entries.Count % snapshotEvery == 0);
     }
@@ -99,6 +105,7 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
         Invariant.That(EntryHeader.TryRead(entry, out EntryHeader header), "a log entry is readable");
         _output.Clear();
         _store.Apply(header with { Index = _store.AppliedIndex.Next }, entry, _output);
-        foreach (CommandResult result in _output.Results) _results.TryUpdate(result.RequestNumber, _output.Take(result), null);
+        foreach (CommandResult result in _output.Results)
+            _results.TryUpdate(result.RequestNumber, _output.Take(result), null);
     }
 }

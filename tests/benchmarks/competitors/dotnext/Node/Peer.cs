@@ -41,7 +41,10 @@ internal sealed class Peer
     public bool IsLeader => !_cluster.LeadershipToken.IsCancellationRequested;
 
     /// <summary>Gets the id of the known leader, or 0 if there is none.</summary>
-    public int Leader => IsLeader ? _settings.Id : _cluster.Leader?.EndPoint is IPEndPoint endPoint ? _settings.IdOf(endPoint) : 0;
+    public int Leader =>
+        IsLeader ? _settings.Id
+        : _cluster.Leader?.EndPoint is IPEndPoint endPoint ? _settings.IdOf(endPoint)
+        : 0;
 
     /// <summary>Gets the index of the last log entry, in the job store's numbering.</summary>
     public long LastIndex => State.Applied.Index + _log.LastEntryIndex - _log.LastAppliedIndex;
@@ -69,7 +72,8 @@ internal sealed class Peer
     /// <summary>Waits until a leader is known. Throws <see cref="TimeoutException"/> on timeout.</summary>
     public async Task WaitForLeaderAsync(TimeSpan timeout, CancellationToken token)
     {
-        if (Leader == 0) await _cluster.WaitForLeaderAsync(timeout, token);
+        if (Leader == 0)
+            await _cluster.WaitForLeaderAsync(timeout, token);
     }
 
     /// <summary>
@@ -81,13 +85,21 @@ internal sealed class Peer
         byte[] entry = new byte[EntryHeader.Size + CommandFrame.HeaderSize + body.Length];
         new CommandFrame((ushort)type, _self, request, body.Span).Write(entry.AsSpan(EntryHeader.Size));
         long term = _cluster.Term;
-        Entry.Seal(default, new Term(term), LogIndex.Zero.Next, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), entry, commandCount: 1);
+        Entry.Seal(
+            default,
+            new Term(term),
+            LogIndex.Zero.Next,
+            DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            entry,
+            commandCount: 1
+        );
         State.Expect(request);
         try
         {
             await _cluster.ReplicateAsync(new BinaryLogEntry { Term = term, Content = entry }, CancellationToken.None);
         }
-        catch (Exception exception) when (exception is NotLeaderException or OperationCanceledException or InvalidOperationException)
+        catch (Exception exception)
+            when (exception is NotLeaderException or OperationCanceledException or InvalidOperationException)
         {
             return State.Take(request);
         }
@@ -108,8 +120,11 @@ internal sealed class Peer
             UpperElectionTimeout = 2 * settings.ElectionMs,
             HeartbeatThreshold = settings.HeartbeatThreshold,
         };
-        var members = ((InMemoryClusterConfigurationStorage<EndPoint>)configuration.ConfigurationStorage!).CreateInitialConfigurationBuilder();
-        for (int id = 1; id <= settings.Nodes; id++) members.Add(settings.EndPointOf(id));
+        var members = (
+            (InMemoryClusterConfigurationStorage<EndPoint>)configuration.ConfigurationStorage!
+        ).CreateInitialConfigurationBuilder();
+        for (int id = 1; id <= settings.Nodes; id++)
+            members.Add(settings.EndPointOf(id));
         members.Build();
         return configuration;
     }

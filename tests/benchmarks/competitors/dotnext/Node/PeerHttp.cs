@@ -7,9 +7,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.ObjectPool;
-using RaftQueue.JobService;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
@@ -52,7 +52,8 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
     private async Task AtLeaderAsync(HttpContext http, Func<HttpContext, RequestScratch, Task> handle)
     {
-        if (!peer.IsLeader && await _forwarding.TryForwardAsync(http)) return;
+        if (!peer.IsLeader && await _forwarding.TryForwardAsync(http))
+            return;
         if (!peer.IsLeader)
         {
             await RejectAsync(http, new Problem(ProblemCode.NoLeader, "No leader was found in time; nothing was applied."));
@@ -61,7 +62,8 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
         RequestScratch scratch = _scratch.Get();
         ReadResult body = await http.Request.BodyReader.ReadAtLeastAsync((int)http.Request.ContentLength!, http.RequestAborted);
-        foreach (ReadOnlyMemory<byte> part in body.Buffer) scratch.Body.Write(part.Span);
+        foreach (ReadOnlyMemory<byte> part in body.Buffer)
+            scratch.Body.Write(part.Span);
         http.Request.BodyReader.AdvanceTo(body.Buffer.End);
         await handle(http, scratch);
         _scratch.Return(scratch);
@@ -70,11 +72,25 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private Task EnqueueAsync(HttpContext http, RequestScratch scratch)
     {
         byte[] queue = Encoding.UTF8.GetBytes((string)http.Request.RouteValues["queue"]!);
-        var request = new EnqueueRequest(_limits, scratch, queue, key: null, Encoding.ASCII.GetBytes(http.Request.Headers.TraceParent.ToString()));
-        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem) return RejectAsync(http, problem);
-        return SubmitAsync(http, CommandType.Enqueue, scratch.Command.WrittenMemory, 201, (ReplyWriter reply, scoped ref MessagePackReader body) => request.IsSingle
-            ? JobReplies.TryWriteSingle(reply, default, ref body, out _, out _)
-            : JobReplies.TryWriteBatch(reply, default, ref body, out _));
+        var request = new EnqueueRequest(
+            _limits,
+            scratch,
+            queue,
+            key: null,
+            Encoding.ASCII.GetBytes(http.Request.Headers.TraceParent.ToString())
+        );
+        if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem)
+            return RejectAsync(http, problem);
+        return SubmitAsync(
+            http,
+            CommandType.Enqueue,
+            scratch.Command.WrittenMemory,
+            201,
+            (ReplyWriter reply, scoped ref MessagePackReader body) =>
+                request.IsSingle
+                    ? JobReplies.TryWriteSingle(reply, default, ref body, out _, out _)
+                    : JobReplies.TryWriteBatch(reply, default, ref body, out _)
+        );
     }
 
     private async Task LeaseAsync(HttpContext http, RequestScratch scratch)
@@ -94,13 +110,19 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             return;
         }
 
-        await SubmitAsync(http, CommandType.Lease, order.Segments(shards: 1, _turns)[0].Body, 200, static (ReplyWriter reply, scoped ref MessagePackReader body) =>
-        {
-            reply.BeginObject();
-            bool isRead = JobReplies.TryWriteGrants(reply, default, ref body);
-            reply.EndObject();
-            return isRead;
-        });
+        await SubmitAsync(
+            http,
+            CommandType.Lease,
+            order.Segments(shards: 1, _turns)[0].Body,
+            200,
+            static (ReplyWriter reply, scoped ref MessagePackReader body) =>
+            {
+                reply.BeginObject();
+                bool isRead = JobReplies.TryWriteGrants(reply, default, ref body);
+                reply.EndObject();
+                return isRead;
+            }
+        );
     }
 
     private async Task AckAsync(HttpContext http, RequestScratch scratch)
@@ -112,28 +134,42 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             return;
         }
 
-        await SubmitAsync(http, CommandType.Ack, request.Batch.Commands().Single().Body.WrittenMemory, 200, (ReplyWriter reply, scoped ref MessagePackReader body) =>
-        {
-            if (!body.TryReadArrayHeader(out int count)) return false;
-            reply.BeginObject();
-            reply.BeginArray("results"u8);
-            for (int i = 0; i < count; i++)
+        await SubmitAsync(
+            http,
+            CommandType.Ack,
+            request.Batch.Commands().Single().Body.WrittenMemory,
+            200,
+            (ReplyWriter reply, scoped ref MessagePackReader body) =>
             {
-                TokenItem item = request.Items[i];
-                if (!TokenRow.TryRead(ref body, out TokenRow row)) return false;
+                if (!body.TryReadArrayHeader(out int count))
+                    return false;
                 reply.BeginObject();
-                reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
-                reply.Member("status"u8, row.Status == TokenStatus.Ok ? "ok" : "lease_lost");
-                reply.EndObject();
-            }
+                reply.BeginArray("results"u8);
+                for (int i = 0; i < count; i++)
+                {
+                    TokenItem item = request.Items[i];
+                    if (!TokenRow.TryRead(ref body, out TokenRow row))
+                        return false;
+                    reply.BeginObject();
+                    reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
+                    reply.Member("status"u8, row.Status == TokenStatus.Ok ? "ok" : "lease_lost");
+                    reply.EndObject();
+                }
 
-            reply.EndArray();
-            reply.EndObject();
-            return true;
-        });
+                reply.EndArray();
+                reply.EndObject();
+                return true;
+            }
+        );
     }
 
-    private async Task SubmitAsync(HttpContext http, CommandType type, ReadOnlyMemory<byte> command, int status, WriteResult write)
+    private async Task SubmitAsync(
+        HttpContext http,
+        CommandType type,
+        ReadOnlyMemory<byte> command,
+        int status,
+        WriteResult write
+    )
     {
         if (await peer.SubmitAsync(type, command) is not { } encoded)
         {
@@ -143,10 +179,13 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
         await WriteAsync(http, status, reply =>
         {
-            if (!CommandResultReader.TryRead(encoded, out CommandResultReader result)) return false;
+            if (!CommandResultReader.TryRead(encoded, out CommandResultReader result))
+                return false;
             SetIndex(http, result.Index.Value);
             // An empty result means that another request leased the jobs first.
-            return result.Code == ResultCode.Empty ? WriteNoJobs(reply) : result.Code == ResultCode.Ok && write(reply, ref result.Body);
+            return result.Code == ResultCode.Empty
+                ? WriteNoJobs(reply)
+                : result.Code == ResultCode.Ok && write(reply, ref result.Body);
         });
     }
 
@@ -215,7 +254,8 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         return true;
     }
 
-    private static Task RejectAsync(HttpContext http, Problem problem) => SendAsync(http, problem.Code.Status, ProblemReplies.Write(problem));
+    private static Task RejectAsync(HttpContext http, Problem problem) =>
+        SendAsync(http, problem.Code.Status, ProblemReplies.Write(problem));
 
     private async Task WriteAsync(HttpContext http, int status, Func<ReplyWriter, bool> write)
     {

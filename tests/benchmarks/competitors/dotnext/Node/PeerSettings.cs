@@ -14,7 +14,16 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// <param name="SnapshotEvery">The number of entries between snapshots, or 0 for none.</param>
 /// <param name="Unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
 internal sealed record PeerSettings(
-    string Directory, int Id, int Nodes, int HttpPort, int PeerPort, int ElectionMs, double HeartbeatThreshold, int SnapshotEvery, bool Unmodified)
+    string Directory,
+    int Id,
+    int Nodes,
+    int HttpPort,
+    int PeerPort,
+    int ElectionMs,
+    double HeartbeatThreshold,
+    int SnapshotEvery,
+    bool Unmodified
+)
 {
     public IPEndPoint EndPointOf(int id) => new(IPAddress.Loopback, PeerPort + id - 1);
 
@@ -33,6 +42,15 @@ internal sealed record PeerSettings(
         int Number(int at) => int.Parse(arguments[at], CultureInfo.InvariantCulture);
         double heartbeats = double.Parse(arguments[6], CultureInfo.InvariantCulture);
         return new PeerSettings(
-            arguments[0], Number(1), Number(2), Number(3), Number(4), Number(5), heartbeats, Number(7), bool.Parse(arguments[8]));
+            arguments[0],
+            Number(1),
+            Number(2),
+            Number(3),
+            Number(4),
+            Number(5),
+            heartbeats,
+            Number(7),
+            bool.Parse(arguments[8])
+        );
     }
 }

@@ -79,7 +79,7 @@ public sealed class DefiniteCheckerTests
         Operation refused = _history.Lease(1, (20, 30), null, 0);
         refused.End = OperationEnd.NotApplied;
         Granted(refused, fence: 1, index: 900, "revoke");
-        Fails("refused", mayExpire: true);
+        Fails("rejected", mayExpire: true);
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public static class DefiniteChecker
 
     private static void RequireNoContradiction(LogGrant grant, Operation call)
     {
-        Require.That(call.End != OperationEnd.NotApplied, $"P2: {grant} was granted to a refused request: {call}");
+        Require.That(call.End != OperationEnd.NotApplied, $"P2: {grant} was granted to a rejected request: {call}");
         bool decided = call.End == OperationEnd.Applied && !call.Replayed;
         Require.That(
             !decided || grant.Index > call.Index || IsSecondCopyInEntry(grant, call) || IsEndedKeyedGrant(grant, call),

@@ -23,12 +23,12 @@ public static class DependencyChecker
             where asked is { Created: true } or { Replaced: true }
             from one in asked.DependsOn
             select new Edge(call, asked, IdOf(call, one))
-        ).ToLookup(edge => edge.Asked.Job!.Value.Key());
+        ).ToLookup(edge => edge.Requested.Job!.Value.Key());
         foreach (IGrouping<JobId, Edge> job in edges)
         {
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job.Key])
             {
-                foreach (Edge edge in job.Where(edge => edge.Asked.Created || edge.Call.Index < lease.Index))
+                foreach (Edge edge in job.Where(edge => edge.Requested.Created || edge.Call.Index < lease.Index))
                     CheckLease(record, edge, lease, grant);
             }
         }
@@ -43,7 +43,7 @@ public static class DependencyChecker
 
     private static void CheckLease(RunRecord record, Edge edge, Operation lease, Grant grant)
     {
-        if (!edge.Asked.RunsAfterFailure)
+        if (!edge.Requested.RunsAfterFailure)
         {
             bool mayHaveSucceeded = record
                 .CallsByJob[edge.Dependency]
@@ -76,7 +76,7 @@ public static class DependencyChecker
     {
         HashSet<string> payloads =
         [
-            .. edges.SelectMany(job => job).Select(edge => edge.Asked.Payload).Where(payload => payload.Length > 0),
+            .. edges.SelectMany(job => job).Select(edge => edge.Requested.Payload).Where(payload => payload.Length > 0),
         ];
 
         // A repeated request whose outcome is unknown may have created a job that no response names.
@@ -116,7 +116,7 @@ public static class DependencyChecker
                 one.State is { IsFinished: false }
                 || (
                     one.State is { State: not JobState.Succeeded, MovedTo: null }
-                    && !one.Edge.Asked.RunsAfterFailure
+                    && !one.Edge.Requested.RunsAfterFailure
                     && MayHaveBeenRetried(record, id, End)
                 )
             );
@@ -162,5 +162,5 @@ public static class DependencyChecker
         call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
 
     /// <summary>One entry of <c>dependsOn</c> in a request that created or replaced a job.</summary>
-    private sealed record Edge(Operation Call, RequestedJob Asked, JobId Dependency);
+    private sealed record Edge(Operation Call, RequestedJob Requested, JobId Dependency);
 }

@@ -95,8 +95,8 @@ public static class EarlyChecker
     private static IEnumerable<(Operation Call, long? DelayMs, long? RunAtMs)> Schedules(RunRecord record, JobId job) =>
         record
             .EnqueuesByJob[job]
-            .Where(pair => !pair.Call.Replayed && (pair.Asked.Created || pair.Asked.Replaced == true))
-            .GroupBy(pair => pair.Call, (call, pairs) => (call, pairs.Last().Asked.DelayMs, pairs.Last().Asked.RunAtMs))
+            .Where(pair => !pair.Call.Replayed && (pair.Requested.Created || pair.Requested.Replaced == true))
+            .GroupBy(pair => pair.Call, (call, pairs) => (call, pairs.Last().Requested.DelayMs, pairs.Last().Requested.RunAtMs))
             .Concat(
                 record
                     .CallsByJob[job]

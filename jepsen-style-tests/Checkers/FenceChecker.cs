@@ -86,7 +86,7 @@ public static class FenceChecker
                 .Where(call => call is { Kind: OperationKind.Change, IsOk: true, Replayed: false, NewPayload: not null }),
             .. record
                 .EnqueuesByJob[job]
-                .Where(pair => pair.Asked.Replaced == true && !pair.Call.Replayed)
+                .Where(pair => pair.Requested.Replaced == true && !pair.Call.Replayed)
                 .Select(pair => pair.Call),
         ];
         if (changes.Count == 0)

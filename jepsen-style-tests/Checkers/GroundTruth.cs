@@ -52,7 +52,7 @@ public sealed class GroundTruth
         var truth = new GroundTruth(history);
         ILookup<int, Operation> reads = history
             .Operations.Where(operation =>
-                IsEmptyLease(operation) || (operation is { End: OperationEnd.Applied, Answer: not null } && IsRead(operation))
+                IsEmptyLease(operation) || (operation is { End: OperationEnd.Applied, Response: not null } && IsRead(operation))
             )
             .ToLookup(operation => (int)operation.Shard.Value);
         truth.Shards =

@@ -118,7 +118,7 @@ public static class GroupChecker
         (Operation Call, Grant Grant) latest = default;
         // No response reveals when a job with dependencies became due.
         var firsts = group
-            .Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Asked.DependsOn.Count > 0))
+            .Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Requested.DependsOn.Count > 0))
             .Select(job => record.GrantsByJob[job].FirstOrDefault())
             .Where(first => first is { Call.PullAheadMs: 0, Grant.Attempt: 1 });
         foreach ((Operation Call, Grant Grant) first in firsts.OrderBy(first => first.Grant.RunAtMs))

@@ -42,7 +42,7 @@ public sealed record JobSnapshot(
             seen.Add(new SeenAttempt(ViewText.Text(attempt.Worker) ?? "", attempt.Outcome));
         }
 
-        JobShot shot = ViewText.Of(view);
+        JobDetails shot = ViewText.Of(view);
         text = shot.ToString();
         return new JobSnapshot(
             view.State,

@@ -217,7 +217,7 @@ public sealed class Operation
     public long? Version => Found?.Version;
 
     /// <summary>The complete response in the reference model's text format, or null if there is none.</summary>
-    public string? Answer { get; set; }
+    public string? Response { get; set; }
 
     /// <summary>The origin and sequence number under which the receiving node forwarded the request, if known.</summary>
     [JsonIgnore]

@@ -8,7 +8,7 @@ public sealed class RunRecord
 {
     private readonly Lazy<ILookup<JobId, Operation>> _callsByJob;
     private readonly Lazy<ILookup<JobId, (Operation Call, Grant Grant)>> _grantsByJob;
-    private readonly Lazy<ILookup<JobId, (Operation Call, RequestedJob Asked)>> _enqueuesByJob;
+    private readonly Lazy<ILookup<JobId, (Operation Call, RequestedJob Requested)>> _enqueuesByJob;
     private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _attempts;
     private readonly Lazy<ILookup<(OperationKind Kind, string Queue), Operation>> _byQueue;
     private readonly Lazy<List<Operation>> _replacing;
@@ -79,7 +79,7 @@ public sealed class RunRecord
     /// </summary>
     public RetryPolicy? RetryOf(JobId job)
     {
-        (Operation? creator, RequestedJob? asked) = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created);
+        (Operation? creator, RequestedJob? asked) = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Requested.Created);
         if (asked?.Retry is { } own)
             return own;
         if (Truth is { } truth)
@@ -139,7 +139,7 @@ public sealed class RunRecord
     /// no call created (a dead letter or a scheduled job), calls on any queue count.
     /// </remarks>
     public IEnumerable<Operation> QueueOperationsAffecting(OperationKind kind, JobId job) =>
-        EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call is { } creator
+        EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Requested.Created).Call is { } creator
             ? _byQueue.Value[(kind, creator.Queue)].Where(operation => operation.IsOpen || operation.Index >= creator.Index)
             : _byQueue.Value.Where(queue => queue.Key.Kind == kind).SelectMany(queue => queue);
 
@@ -149,7 +149,7 @@ public sealed class RunRecord
     /// </summary>
     public IEnumerable<Operation> BulkChangesAffecting(BulkAction action, JobId job)
     {
-        Operation? creator = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Asked.Created).Call;
+        Operation? creator = EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Requested.Created).Call;
         bool isSelected = Truth
             ?.Shards[job.Shard.Value]
             .Operations.Any(operation =>
@@ -197,8 +197,8 @@ public sealed class RunRecord
     /// <summary>Returns the dependencies that accepted requests set on the job.</summary>
     public IEnumerable<JobId> DependenciesOf(JobId job) =>
         EnqueuesByJob[job.Key()]
-            .Where(pair => pair.Asked is { Created: true } or { Replaced: true })
-            .SelectMany(pair => pair.Asked.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
+            .Where(pair => pair.Requested is { Created: true } or { Replaced: true })
+            .SelectMany(pair => pair.Requested.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
 
     /// <summary>
     /// A dependency may be in another shard, whose indexes are not comparable with the job's, so any retry of the dependency
@@ -235,7 +235,7 @@ public sealed class RunRecord
     public bool MayHaveNewDueTime(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
         EnqueuesByJob[job]
             .Any(pair =>
-                pair.Call != except && pair.Asked.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through
+                pair.Call != except && pair.Requested.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through
             )
         || CallsByJob[job]
             .Any(call =>
@@ -267,14 +267,14 @@ public sealed class RunRecord
     private bool MayReplace(Operation call, JobId job) =>
         call.FollowUps.Any(followUp =>
             followUp.Job.OnConflict == ConflictChoice.Replace
-            && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Asked.UniqueKey == followUp.Job.Key))
+            && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Requested.UniqueKey == followUp.Job.Key))
         );
 
     /// <summary>The grants returned to clients, by job, in log order, excluding replays.</summary>
     public ILookup<JobId, (Operation Call, Grant Grant)> GrantsByJob => _grantsByJob.Value;
 
     /// <summary>The accepted enqueues whose response names each job, in log order.</summary>
-    public ILookup<JobId, (Operation Call, RequestedJob Asked)> EnqueuesByJob => _enqueuesByJob.Value;
+    public ILookup<JobId, (Operation Call, RequestedJob Requested)> EnqueuesByJob => _enqueuesByJob.Value;
 
     /// <summary>
     /// Returns whether the log has another lease of the job between two grants, one that no client received. The end of that

@@ -265,7 +265,7 @@ public sealed class ShardGroundTruth
                 if ((isLease && empty) || (!_truth.MarkFoundInLog(call) && isLease))
                     break;
                 call.Term = TermOf(call.Index);
-                if (call.Answer is { } actual && actual != response)
+                if (call.Response is { } actual && actual != response)
                     ReportDifference($"{call} received", actual, response);
                 break;
             case OperationEnd.NotApplied when !empty:
@@ -382,9 +382,9 @@ public sealed class ShardGroundTruth
             };
             bool waited =
                 read is { Kind: OperationKind.Read, WaitMs: > 0 }
-                && read.Answer == _model.SnapshotAtFinish(read.Job!.Value.Sequence)?.ToString();
-            if (read.Answer != expected && !waited)
-                ReportDifference($"{read} saw", read.Answer!, expected);
+                && read.Response == _model.SnapshotAtFinish(read.Job!.Value.Sequence)?.ToString();
+            if (read.Response != expected && !waited)
+                ReportDifference($"{read} saw", read.Response!, expected);
         }
     }
 
@@ -396,7 +396,7 @@ public sealed class ShardGroundTruth
     {
         if (_model.FindLeasable(lease.Queues, lease.PullAheadMs) is { } job)
             _truth.ReportDifference(
-                $"{lease} got a response that there is nothing to lease, "
+                $"{lease} received an empty lease response, "
                     + $"but could have leased job {job.Sequence} of {job.Queue.Name}, which is {job.State}"
             );
     }
@@ -405,7 +405,7 @@ public sealed class ShardGroundTruth
     private void ReportDifference(string what, string actual, string expected)
     {
         (string one, string other) = ResponseSummary.Difference(actual, expected);
-        _truth.ReportDifference($"{what}: {one}; the model says: {other}\nactual:\n{actual}\nmodel:\n{expected}");
+        _truth.ReportDifference($"{what}: {one}; the model expects: {other}\nactual:\n{actual}\nmodel:\n{expected}");
     }
 
     private IEnumerable<ModelQueue> Page(Operation read) =>

@@ -19,7 +19,7 @@ public static class UniqueChecker
             .Where(call => !call.Replayed)
             .SelectMany(call =>
                 call.Jobs.Where(asked => asked is { UniqueKey: not null, Job: not null })
-                    .Select(asked => (Call: call, Asked: asked))
+                    .Select(asked => (Call: call, Requested: asked))
             );
         ILookup<string, Operation> openLeases = record
             .History.Operations.Where(call =>
@@ -32,15 +32,15 @@ public static class UniqueChecker
         ILookup<string, Operation> settings = record
             .History.Operations.Where(call => call.Kind == OperationKind.PutQueue)
             .ToLookup(call => call.Queue, StringComparer.Ordinal);
-        foreach (var key in keyed.GroupBy(pair => (pair.Call.Queue, pair.Asked.UniqueKey!)))
+        foreach (var key in keyed.GroupBy(pair => (pair.Call.Queue, pair.Requested.UniqueKey!)))
         {
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
             // A client without a response may have given up long before the entry was applied, so it is unknown since when its
             // job has held the key.
             CheckDisjoint([
-                .. key.Where(pair => pair.Asked.Created && !pair.Call.FoundInLog)
+                .. key.Where(pair => pair.Requested.Created && !pair.Call.FoundInLog)
                     .Select(pair =>
-                        HoldInterval(record, pair.Call, pair.Asked, openLease, DefaultAge(settings[key.Key.Queue], pair.Call))
+                        HoldInterval(record, pair.Call, pair.Requested, openLease, DefaultAge(settings[key.Key.Queue], pair.Call))
                     ),
             ]);
             CheckNamed(record, [.. key]);
@@ -160,15 +160,15 @@ public static class UniqueChecker
     private static double After(RunRecord record, Operation call, long ms) =>
         call.InvokedNs + (((record.SlowestClock * ms) - record.LagMs(call.Shard, call.Index)) * 1e6);
 
-    private static void CheckNamed(RunRecord record, List<(Operation Call, RequestedJob Asked)> key)
+    private static void CheckNamed(RunRecord record, List<(Operation Call, RequestedJob Requested)> key)
     {
         foreach ((Operation call, RequestedJob asked) in key)
         {
             if (asked.Created)
                 continue;
             JobId named = asked.Job!.Value.Key();
-            (Operation Call, RequestedJob Asked) holder = key.Find(other =>
-                other.Asked.Created && other.Asked.Job!.Value.Key() == named
+            (Operation Call, RequestedJob Requested) holder = key.Find(other =>
+                other.Requested.Created && other.Requested.Job!.Value.Key() == named
             );
             Require.That(
                 holder.Call is not null || MayHaveUnknownHolder(record, call, asked),
@@ -177,7 +177,7 @@ public static class UniqueChecker
             if (holder.Call is null)
                 continue;
             Require.That(holder.Call.Index <= call.Index, $"P4: {call} names the job of {holder.Call}, which came later");
-            if (holder.Asked.Until == UniqueUntil.Window)
+            if (holder.Requested.Until == UniqueUntil.Window)
                 continue;
             Operation? ack = record
                 .CallsByJob[named]

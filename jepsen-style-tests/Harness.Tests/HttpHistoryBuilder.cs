@@ -22,7 +22,8 @@ internal sealed class HttpHistoryBuilder
             status,
             Encoding.ASCII.GetBytes(
                 $"HTTP/1.1 {status} X\r\n"
-                    + $"{(index is null ? "" : $"RaftQueue-Index: {index}\r\n")}{(replayed ? "Idempotency-Replayed: true\r\n" : "")}"
+                    + $"{(index is null ? "" : $"RaftQueue-Index: {index}\r\n")}"
+                    + $"{(replayed ? "Idempotency-Replayed: true\r\n" : "")}"
             ),
             Encoding.UTF8.GetBytes(body)
         );

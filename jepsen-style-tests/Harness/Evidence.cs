@@ -20,7 +20,7 @@ internal static class Evidence
         var created = history
             .Ok(OperationKind.Enqueue)
             .Where(call => !call.Replayed)
-            .SelectMany(call => call.Jobs.Where(asked => asked.Created).Select(asked => (call.Queue, Asked: asked)))
+            .SelectMany(call => call.Jobs.Where(asked => asked.Created).Select(asked => (call.Queue, Requested: asked)))
             .ToList();
         var reads = calls
             .Where(call => call is { Kind: OperationKind.Read, Found: not null })
@@ -34,15 +34,15 @@ internal static class Evidence
             (
                 "P4 unique keys held again",
                 created
-                    .Where(pair => pair.Asked.UniqueKey is not null)
-                    .GroupBy(pair => (pair.Queue, pair.Asked.UniqueKey))
+                    .Where(pair => pair.Requested.UniqueKey is not null)
+                    .GroupBy(pair => (pair.Queue, pair.Requested.UniqueKey))
                     .Count(key => key.Count() > 1)
             ),
             (
                 "P5 delayed jobs leased",
-                created.Count(pair => pair.Asked.DelayMs > 0 && record.GrantsByJob[pair.Asked.Job!.Value with { Slot = 0 }].Any())
+                created.Count(pair => pair.Requested.DelayMs > 0 && record.GrantsByJob[pair.Requested.Job!.Value with { Slot = 0 }].Any())
             ),
-            ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Answer is not null))),
+            ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Response is not null))),
             (
                 "P6 listings with several pages",
                 calls.Count(call => call is { Kind: OperationKind.ListQueues, End: OperationEnd.Applied, FirstPage: > 0 })

@@ -51,16 +51,16 @@ internal static class HttpHistory
         {
             case OperationKind.Enqueue:
                 RecordJob(call.Jobs[0], root);
-                call.Answer = ResponseText(call, EnqueuedRow(call.Jobs[0], root));
+                call.Response = ResponseText(call, EnqueuedRow(call.Jobs[0], root));
                 break;
             case OperationKind.Lease:
                 List<JsonElement> jobs = [.. root.GetProperty("jobs").EnumerateArray()];
                 call.Grants = [.. jobs.Select(job => HttpJob.Grant(job, call.DelayMs ?? 0))];
-                call.Answer = ResponseText(call, [.. jobs.Select(job => GrantRow(call, job))]);
+                call.Response = ResponseText(call, [.. jobs.Select(job => GrantRow(call, job))]);
                 break;
             case OperationKind.Read:
                 call.Found = HttpJob.Snapshot(root);
-                call.Answer = HttpJob.AllFields(root).ToString();
+                call.Response = HttpJob.AllFields(root).ToString();
                 break;
             case OperationKind.ListQueues:
                 call.Names =
@@ -101,11 +101,11 @@ internal static class HttpHistory
         };
         call.Refusal = response.Position is null ? RejectionName(code) : call.Code.ToString();
         if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound)
-            call.Answer = "";
+            call.Response = "";
         if (call.Code != ResultCode.UniqueConflict)
             return;
         ulong? holder = root.TryGetProperty("jobId", out _) ? HttpJob.Id(root, "jobId").Sequence : null;
-        call.Answer = ResponseText(call, $"0 {call.Code} {holder}");
+        call.Response = ResponseText(call, $"0 {call.Code} {holder}");
     }
 
     /// <summary>
@@ -130,7 +130,7 @@ internal static class HttpHistory
     /// <summary>The response contains neither the payload nor its kind, but these clients always send JSON.</summary>
     private static string EnqueuedRow(RequestedJob asked, JsonElement job)
     {
-        JobShot snapshot = HttpJob.AllFields(job) with { PayloadKind = PayloadKind.Json };
+        JobDetails snapshot = HttpJob.AllFields(job) with { PayloadKind = PayloadKind.Json };
         return $"{ResultText.Enqueued(snapshot.Sequence, snapshot.State, asked.Created, asked.Replaced)} {snapshot}";
     }
 
@@ -161,7 +161,7 @@ internal static class HttpHistory
                 return;
         }
 
-        call.Answer = ResponseText(
+        call.Response = ResponseText(
             call,
             call.Kind == OperationKind.Extend ? Extended(call, row).ToString() : call.Status.ToString()
         );

@@ -15,10 +15,10 @@ internal static class HttpJob
     /// <summary>Returns all fields of a job in a response, for comparison with <see cref="ModelJob.Snapshot"/>.</summary>
     /// <param name="job">The job. In the response to an enqueue, it has no payload, tags or headers.</param>
     /// <param name="worker">The worker that holds the lease, for a lease response, which omits the worker's name.</param>
-    public static JobShot AllFields(JsonElement job, string? worker = null)
+    public static JobDetails AllFields(JsonElement job, string? worker = null)
     {
         (PayloadKind kind, string? payload) = Payload(job);
-        return new JobShot
+        return new JobDetails
         {
             Sequence = Id(job).Sequence,
             Queue = job.GetProperty("queue").GetString()!,

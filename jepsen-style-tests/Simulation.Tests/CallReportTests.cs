@@ -134,7 +134,7 @@ public sealed class CallReportTests
             Fence = fence,
             End = OperationEnd.Applied,
             Index = new Primitives.LogIndex(id),
-            Answer = kind == OperationKind.Ack ? $"Ok at {id}\n  Ok" : null,
+            Response = kind == OperationKind.Ack ? $"Ok at {id}\n  Ok" : null,
         };
         _calls.Add(call);
         return call;

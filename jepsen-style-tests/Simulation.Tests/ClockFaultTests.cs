@@ -81,11 +81,11 @@ public sealed class ClockFaultTests
         for (ulong seed = 1; seed <= 60; seed++)
         {
             RunCase run = RunCase.Draw(seed);
-            Assert.InRange(run.Plan.WrongClocks.Count, 1, run.Plan.Nodes / 2);
-            Assert.Equal(run.Plan.WrongClocks.Count, run.Plan.WrongClocks.Distinct().Count());
+            Assert.InRange(run.Plan.SkewedClocks.Count, 1, run.Plan.Nodes / 2);
+            Assert.Equal(run.Plan.SkewedClocks.Count, run.Plan.SkewedClocks.Distinct().Count());
             foreach (FaultEvent fault in run.Schedule.Events.Where(fault => fault.Kind == FaultKind.JumpWall))
             {
-                if (fault.Node.Number == run.Plan.WrongClocks[0])
+                if (fault.Node.Number == run.Plan.SkewedClocks[0])
                     continue;
                 behind++;
                 Assert.InRange(fault.Amount, long.MinValue, 0);
@@ -117,7 +117,7 @@ public sealed class ClockFaultTests
             Nodes = 3,
             Shards = 1,
             DurationMs = 17_000,
-            WrongClocks = [1],
+            SkewedClocks = [1],
             Weather = new NetworkConditions(),
         };
         using SeedRun run = (

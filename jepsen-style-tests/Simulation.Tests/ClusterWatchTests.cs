@@ -23,7 +23,7 @@ public sealed class ClusterWatchTests
                 DurationMs = 12_000,
                 FaultGapMs = 250,
                 Weights = [(FaultPattern.Die, 1), (FaultPattern.LosePower, 1), (FaultPattern.HangLog, 1)],
-                WrongClocks = [1],
+                SkewedClocks = [1],
                 Weather = new NetworkConditions(),
             };
             using SeedRun run = (RunCase.Draw(seed, plan) with { Workload = new Workload(1, 6, 2, 4, 0) }).Prepare();
@@ -71,7 +71,7 @@ public sealed class ClusterWatchTests
         // Hide the acknowledgements from the checker.
         if (!observesAcks)
             cluster.Network.Sent = null;
-        cluster.RunUntil(() => raft.CommitIndex >= raft.MembershipIndex, "that is committed", 3_000);
+        cluster.RunUntil(() => raft.CommitIndex >= raft.MembershipIndex, "the membership is committed", 3_000);
         Assert.NotEqual(Role.Leader, raft.Role);
         if (observesAcks)
             Assert.Empty(findings.All);

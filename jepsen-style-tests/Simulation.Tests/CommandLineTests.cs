@@ -90,7 +90,7 @@ public sealed class CommandLineTests : IDisposable
         await File.WriteAllTextAsync(_file, run.ToText());
         (int code, string output, _) = await RunAsync("--schedule", _file, "--verbose");
         Assert.Equal(0, code);
-        Assert.Contains(" ms  everything heals", output, StringComparison.Ordinal);
+        Assert.Contains(" ms  all faults heal", output, StringComparison.Ordinal);
         Assert.Contains("#1 client ", output, StringComparison.Ordinal);
         double[] times =
         [
@@ -103,7 +103,7 @@ public sealed class CommandLineTests : IDisposable
         Assert.EndsWith("passes\n", output, StringComparison.Ordinal);
     }
 
-    private static async Task<(int Code, string Said, string Error)> RunAsync(params string[] arguments)
+    private static async Task<(int Code, string Output, string Error)> RunAsync(params string[] arguments)
     {
         string simulation = Path.Combine(AppContext.BaseDirectory, "RaftQueue.Simulation.dll");
         var start = new ProcessStartInfo("dotnet")

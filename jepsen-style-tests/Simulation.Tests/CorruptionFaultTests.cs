@@ -14,7 +14,7 @@ public sealed class CorruptionFaultTests
         for (ulong seed = 1; seed <= 6; seed++)
         {
             RunCase run = RunWithFrequent(seed, 400, FaultPattern.Damage);
-            FaultKind[] excluded = [FaultKind.DamageHardState, FaultKind.DamageIdentity];
+            FaultKind[] excluded = [FaultKind.CorruptHardState, FaultKind.CorruptIdentity];
             run = run with
             {
                 Schedule = new FaultSchedule([.. run.Schedule.Events.Where(fault => !excluded.Contains(fault.Kind))]),
@@ -53,10 +53,10 @@ public sealed class CorruptionFaultTests
             {
                 Schedule = new FaultSchedule([
                     .. run.Schedule.Events.Select(fault =>
-                        fault.Kind is FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageIdentity
+                        fault.Kind is FaultKind.CorruptLog or FaultKind.CorruptCheckpoint or FaultKind.CorruptIdentity
                             ? fault with
                             {
-                                Kind = FaultKind.DamageHardState,
+                                Kind = FaultKind.CorruptHardState,
                             }
                             : fault
                     ),
@@ -82,7 +82,7 @@ public sealed class CorruptionFaultTests
             DurationMs = 15_000,
             FaultGapMs = gapMs,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
-            WrongClocks = [1],
+            SkewedClocks = [1],
             Weather = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };

@@ -158,7 +158,7 @@ public sealed class FaultTests
             DurationMs = 12_000,
             FaultGapMs = 300,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
-            WrongClocks = [1],
+            SkewedClocks = [1],
             Weather = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };

@@ -24,10 +24,10 @@ public sealed class FindingsTests
     public void OnlyPropertiesAndInvariantsAreNamed()
     {
         var broken = Finding.Of(
-            new InvalidOperationException("outer", new InvariantViolationException("Invariant broken: a thing"))
+            new InvalidOperationException("outer", new InvariantViolationException("Invariant violated: a thing"))
         );
         Assert.True(broken.IsInvariant);
-        Assert.Equal("invariant: Invariant broken: a thing", broken.Headline);
+        Assert.Equal("invariant: Invariant violated: a thing", broken.Headline);
         Assert.False(Finding.Of(new InvalidOperationException("P")).IsNamed);
     }
 

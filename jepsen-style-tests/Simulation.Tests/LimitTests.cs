@@ -90,7 +90,7 @@ public sealed class LimitTests
             DurationMs = 3_000,
             MaxOpenReads = 1,
             HealsMajorityFirst = false,
-            WrongClocks = [1],
+            SkewedClocks = [1],
             Weather = new NetworkConditions(),
         };
         FaultEvent[] cuts =

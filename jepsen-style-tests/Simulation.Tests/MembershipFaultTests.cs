@@ -21,7 +21,7 @@ public sealed class MembershipFaultTests
         cluster.RunUntil(() => cluster.Leader() is { } now && now != node, "another node is leader", 3_000);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(cluster.AwaitLeader(), "work", "without it").Kind);
         Assert.Equal(
-            "too few voters are left",
+            "too few voters would remain",
             faults.Inject(Event(FaultKind.RemoveMember, cluster.Nodes.Find(each => each != node)!), cluster.AwaitLeader())
         );
 
@@ -122,7 +122,7 @@ public sealed class MembershipFaultTests
                     (FaultPattern.Isolate, 1),
                     (FaultPattern.Wipe, 1),
                 ],
-                WrongClocks = [1],
+                SkewedClocks = [1],
             };
             using SeedRun run = RunCase.Draw(seed, plan).Prepare();
             RunVerdict verdict = RunVerdict.Of(run);

@@ -24,7 +24,7 @@ public sealed class RunPropertyTests
             .SelectMany(run => run.Schedule.Events)
             .GroupBy(fault => fault.Kind)
             .ToDictionary(kind => kind.Key, kind => kind.Count());
-        Assert.All(Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.SpoilState), kind =>
+        Assert.All(Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.CorruptState), kind =>
             Assert.InRange(kinds.GetValueOrDefault(kind), 10, int.MaxValue)
         );
         Assert.Equal(
@@ -56,7 +56,7 @@ public sealed class RunPropertyTests
         foreach (RunCase run in Generate(Runs))
         {
             SeedPlan plan = run.Plan;
-            Assert.True(plan.WrongClocks.Count * 2 < plan.Nodes && plan.WrongClocks.Distinct().Count() == plan.WrongClocks.Count);
+            Assert.True(plan.SkewedClocks.Count * 2 < plan.Nodes && plan.SkewedClocks.Distinct().Count() == plan.SkewedClocks.Count);
             Assert.Equal(run.Schedule.Events.OrderBy(fault => fault.AtMs), run.Schedule.Events);
             foreach (FaultEvent fault in run.Schedule.Events)
             {
@@ -65,8 +65,8 @@ public sealed class RunPropertyTests
                 bool isUnfair =
                     fault.Kind == FaultKind.JumpWall
                     && (
-                        !plan.WrongClocks.Contains(fault.Node.Number)
-                        || (fault.Amount > 0 && fault.Node.Number != plan.WrongClocks[0])
+                        !plan.SkewedClocks.Contains(fault.Node.Number)
+                        || (fault.Amount > 0 && fault.Node.Number != plan.SkewedClocks[0])
                     );
                 Assert.False(isUnfair, $"{fault}");
             }

@@ -12,7 +12,7 @@ public sealed class StateDivergenceFaultTests
     /// <summary>Several attempts to flip a bit. The flip happens only once, at a time when no entry is in flight.</summary>
     private static readonly string[] BitFlips =
     [
-        .. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=SpoilState node=n1 for=1000"),
+        .. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=CorruptState node=n1 for=1000"),
     ];
 
     /// <summary>
@@ -50,7 +50,7 @@ public sealed class StateDivergenceFaultTests
         var tally = RunTally.Empty();
         for (ulong seed = 1; seed <= 5; seed++)
         {
-            SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with { SpoilsState = true };
+            SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with { CorruptsState = true };
             SeedOutcome outcome = SeedOutcome.Of(seed, () => new SeedRun(seed, plan));
             Assert.True(outcome.Passed, outcome.Failure);
             tally.Add(outcome.Tally);

@@ -52,7 +52,7 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
             StepKind.BurstWait => DueMs - WaitLeadMs,
             StepKind.BurstDue => DueMs,
             StepKind.BurstEnd => DueMs + LifeMs,
-            StepKind.BurstForget => DueMs + LifeMs + KeepMs,
+            StepKind.BurstEvict => DueMs + LifeMs + KeepMs,
             _ => null,
         };
         return (ms * 1_000) + (client % Clients * StaggerMicroseconds);
@@ -69,7 +69,7 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
 
         if (client >= Clients - 2)
             yield return StepKind.BurstWait;
-        foreach (StepKind kind in (StepKind[])[StepKind.BurstDue, StepKind.BurstEnd, StepKind.BurstForget])
+        foreach (StepKind kind in (StepKind[])[StepKind.BurstDue, StepKind.BurstEnd, StepKind.BurstEvict])
         {
             for (int i = 0; i < StepsAtATime; i++)
                 yield return kind;

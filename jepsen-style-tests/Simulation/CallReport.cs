@@ -71,7 +71,8 @@ internal sealed class CallReport
                     call.InvokedNs,
                     0,
                     $"{caller} calls node {call.Node}: "
-                        + $"{call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}{(call.Job is { } job ? $" job {job.Sequence}" : "")}"
+                        + $"{call.Kind}{(call.Queue.Length == 0 ? "" : $" {call.Queue}")}"
+                        + $"{(call.Job is { } job ? $" job {job.Sequence}" : "")}"
                 )
             );
             if (call.ReturnedNs == long.MaxValue)

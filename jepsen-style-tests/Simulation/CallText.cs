@@ -39,7 +39,8 @@ internal static class CallText
         Add(call.Filter is not null, $"{call.Action} of {call.Filter}");
         Add(
             call.Jobs.Count > 0,
-            $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}"
+            $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}"
+                + $"{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}"
         );
         Add(call.Job is not null, $"job {call.Job?.Sequence}");
         Add(call.Rows.Count > 0, $"with {call.Rows.Count} leases, #{call.Id + 1} to #{call.Id + call.Rows.Count}");
@@ -67,15 +68,15 @@ internal static class CallText
         {
             OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
             OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
-            OperationEnd.NotApplied => $"refused, {call.Refusal}",
-            _ when call.Answer is null => $"{call.Code} at {call.Index}{Status(call)}",
+            OperationEnd.NotApplied => $"rejected, {call.Refusal}",
+            _ when call.Response is null => $"{call.Code} at {call.Index}{Status(call)}",
             _ when call.Kind
                     is OperationKind.Read
                         or OperationKind.ReadQueue
                         or OperationKind.ListQueues
                         or OperationKind.ReadOperation =>
-                $"at {call.Index}: {Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength)}",
-            _ => Truncate(ResponseSummary.Line(call.Answer), MaxResponseLength),
+                $"at {call.Index}: {Truncate(ResponseSummary.Line(call.Response), MaxResponseLength)}",
+            _ => Truncate(ResponseSummary.Line(call.Response), MaxResponseLength),
         };
 
     private static string Status(Operation call) => call.IsOnLease && call.Rows.Count == 0 ? $": {call.Status}" : "";

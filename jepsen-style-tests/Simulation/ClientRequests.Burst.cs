@@ -107,7 +107,8 @@ internal sealed partial class ClientRequests
 
     /// <summary>Returns a unique key that a job of the initial batches holds, provided that its enqueue succeeded.</summary>
     private string TakenKey(Burst burst) =>
-        $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}.{2 * _random.NextBelow(burst.Jobs / 2)}";
+        $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}."
+        + $"{2 * _random.NextBelow(burst.Jobs / 2)}";
 
     /// <summary>Converts a time relative to the burst's first batch to milliseconds from now.</summary>
     private long UntilMs(long ms) =>

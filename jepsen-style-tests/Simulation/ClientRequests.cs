@@ -55,7 +55,7 @@ internal sealed partial class ClientRequests(
             StepKind.ListQueues => ListQueues(),
             StepKind.BurstEnqueue => BurstEnqueue(workload.Burst!),
             StepKind.BurstWait => BurstLease(workload.Burst!, maxJobs: 300, waitMs: 3_000),
-            StepKind.BurstDue or StepKind.BurstEnd or StepKind.BurstForget => BurstUse(workload.Burst!),
+            StepKind.BurstDue or StepKind.BurstEnd or StepKind.BurstEvict => BurstUse(workload.Burst!),
             StepKind.Purge => Operate(OperationKind.Purge),
             StepKind.Redrive => Operate(OperationKind.Redrive),
             StepKind.Retry when shared.AnyJobToRetry(random) is { } job => CancelOrRetry(

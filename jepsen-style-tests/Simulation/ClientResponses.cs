@@ -39,14 +39,18 @@ internal static class ClientResponses
         operation.Replayed = result.Replayed;
         foreach (Operation row in operation.Rows)
             row.Replayed = result.Replayed;
-        operation.Answer = ResultText.Of(
+        operation.Response = ResultText.Of(
             TypeOf(operation.Kind),
             operation.Jobs.Count == 1 && !operation.IsList,
             outcome.Result.Span
         );
-        if (outcome.Code != ResultCode.Ok)
-            return;
-        MessagePackReader body = result.Body;
+        if (outcome.Code == ResultCode.Ok)
+            RecordBody(operation, outcome, result.Body);
+    }
+
+    /// <summary>Records the body of a successful result, whose format depends on the kind of operation.</summary>
+    private static void RecordBody(Operation operation, in CommandOutcome outcome, MessagePackReader body)
+    {
         switch (operation.Kind)
         {
             case OperationKind.Enqueue:
@@ -94,13 +98,13 @@ internal static class ClientResponses
         if (!outcome.Decided)
             operation.Refusal = "ReadUndecided";
         operation.Index = outcome.Index;
-        operation.Answer = "";
+        operation.Response = "";
         if (!outcome.Decided || !outcome.Found)
             return;
         if (operation.Kind == OperationKind.Read)
         {
             operation.Found = JobSnapshot.Read(outcome.Result.Span, out string text);
-            operation.Answer = text;
+            operation.Response = text;
             return;
         }
 
@@ -108,7 +112,7 @@ internal static class ClientResponses
         if (operation.Kind == OperationKind.ReadOperation)
         {
             Require.Readable(OperationView.TryRead(ref reader, out OperationView view));
-            operation.Answer = ResultText.Operation(view.Done, view.Matched, view.Changed, view.Skipped);
+            operation.Response = ResultText.Operation(view.Done, view.Matched, view.Changed, view.Skipped);
             return;
         }
 
@@ -123,7 +127,7 @@ internal static class ClientResponses
 
         operation.Names = names;
 
-        operation.Answer = string.Join('\n', queues);
+        operation.Response = string.Join('\n', queues);
     }
 
     public static CommandType TypeOf(OperationKind kind) =>

@@ -92,10 +92,10 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     {
         List<MemberInfo> rest = [.. membership.Voters.Where(voter => voter.Id != removed)];
         if (rest.Count < Majority)
-            return "too few voters are left";
+            return "too few voters would remain";
         return rest.Count(voter => IsIntact(cluster[voter.Id.Value])) > rest.Count / 2
             ? null
-            : "too few of those that stay are intact";
+            : "too few of the remaining voters are intact";
     }
 
     /// <summary>Returns null if the victim's data may be corrupted; otherwise the reason why not.</summary>
@@ -108,7 +108,7 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
         Observe();
         int others = cluster.Nodes.Count(node => node != victim && IsIntact(node) && HoldsWhatIsCommitted(node));
         if (others < Majority)
-            return $"only {others} other nodes hold all that is committed";
+            return $"only {others} other nodes have all committed entries";
         bool isSettled =
             _lastKnown.TryGetValue(victim.Id, out LogIndex[]? last)
             && Enumerable.Range(0, shards).All(shard => last[shard] <= _committed[shard]);
@@ -165,7 +165,7 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
         if (StoredCopies.GenerationAtSlot(disk, corruption.File, corruption.Slot) < newest)
             return null;
         long other = StoredCopies.GenerationAtSlot(disk, 1 - corruption.File, corruption.Slot);
-        return other == newest || (other == 0 && corruption.IsDetectable) ? null : "an older copy of the hard state would count";
+        return other == newest || (other == 0 && corruption.IsDetectable) ? null : "an older copy of the hard state would be used";
     }
 
     /// <summary>

@@ -67,7 +67,7 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Hold(string loop, FaultEvent fault, SimulatedNode node)
     {
-        context.Report($"node {node.Id}: the {loop} loop stands still for {fault.DurationMs} ms");
+        context.Report($"node {node.Id}: the {loop} loop stalls for {fault.DurationMs} ms");
         node.Loops?.Hold(loop, EndOf(fault, node));
         return null;
     }
@@ -77,7 +77,7 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Fail(DiskOperation operation, FaultEvent fault, SimulatedNode node)
     {
-        context.Report($"node {node.Id}: the {fault.Amount}th {operation} from now fails");
+        context.Report($"node {node.Id}: {operation} call number {fault.Amount} from now will fail");
         node.Disk.FailNext(operation, (int)fault.Amount);
         node.FailSalt = fault.Salt;
         return null;
@@ -117,25 +117,25 @@ internal sealed class DiskFaults(FaultContext context)
             && last.Kind == fault.Kind
             && context.Now - last.At < AttemptWindowMicroseconds;
         if (isDone)
-            return "an earlier try has done it";
+            return "an earlier attempt already injected it";
         var random = new SplitMix64(fault.Salt);
-        if (fault.Kind == FaultKind.DamageHardState)
-            return DamageHardState(node, random);
+        if (fault.Kind == FaultKind.CorruptHardState)
+            return CorruptHardState(node, random);
         string? path = fault.Kind switch
         {
-            FaultKind.DamageLog => PickFile(
+            FaultKind.CorruptLog => PickFile(
                 node,
                 $"{Directory}/wal",
                 name => name.EndsWith(".seg", StringComparison.Ordinal),
                 random
             ),
-            FaultKind.DamageCheckpoint => PickFile(
+            FaultKind.CorruptCheckpoint => PickFile(
                 node,
                 $"{Directory}/shard-{fault.Amount}",
                 name => name == "checkpoint",
                 random
             ),
-            FaultKind.DamageIdentity => PickFile(
+            FaultKind.CorruptIdentity => PickFile(
                 node,
                 Directory,
                 name => name.StartsWith("identity", StringComparison.Ordinal),
@@ -145,8 +145,8 @@ internal sealed class DiskFaults(FaultContext context)
         };
         long used = path is null ? 0 : node.Disk.UsedLengthOf(path);
         if (used == 0)
-            return "there is nothing to damage";
-        string what = Corrupt(node.Disk, path!, used, random, onlyFlips: fault.Kind == FaultKind.DamageIdentity);
+            return "there is nothing to corrupt";
+        string what = Corrupt(node.Disk, path!, used, random, onlyFlips: fault.Kind == FaultKind.CorruptIdentity);
         RecordCorruption(fault.Kind, node, $"{path}: {what}");
         return null;
     }
@@ -157,9 +157,9 @@ internal sealed class DiskFaults(FaultContext context)
             node,
             kind switch
             {
-                FaultKind.DamageLog => CorruptedParts.Log,
-                FaultKind.DamageCheckpoint => CorruptedParts.Checkpoints,
-                FaultKind.DamageHardState => CorruptedParts.HardState,
+                FaultKind.CorruptLog => CorruptedParts.Log,
+                FaultKind.CorruptCheckpoint => CorruptedParts.Checkpoints,
+                FaultKind.CorruptHardState => CorruptedParts.HardState,
                 _ => CorruptedParts.Identity,
             }
         );
@@ -167,15 +167,15 @@ internal sealed class DiskFaults(FaultContext context)
         context.Report($"node {node.Id}: {what}");
     }
 
-    private string? DamageHardState(SimulatedNode node, SplitMix64 random)
+    private string? CorruptHardState(SimulatedNode node, SplitMix64 random)
     {
         if (HardStateCorruption.Draw(node.Disk, random) is not { } corruption)
-            return "there is nothing to damage";
+            return "there is nothing to corrupt";
         if (CorruptionBudget.RefusesHardState(node.Disk, corruption) is { } reason)
             return reason;
         corruption.Apply(node.Disk);
         RunTally.Count(HardStates, corruption.Way.ToString());
-        RecordCorruption(FaultKind.DamageHardState, node, $"{corruption}");
+        RecordCorruption(FaultKind.CorruptHardState, node, $"{corruption}");
         return null;
     }
 
@@ -188,13 +188,13 @@ internal sealed class DiskFaults(FaultContext context)
             case 1 when blocks > 1:
                 long from = random.NextBelow(blocks) * BlockBytes;
                 disk.CopyBlock(path, from, block, BlockBytes);
-                return $"what stands at {from} was written to {block} as well";
+                return $"the data at {from} was also written to {block}";
             case 2:
                 disk.Blank(path, block, SectorBytes * (1 + (int)random.NextBelow(8)));
-                return $"zeros from {block} on";
+                return $"zeroed from offset {block}";
             case 3:
                 disk.MakeStale(path, block, SectorBytes * (1 + (int)random.NextBelow(8)));
-                return $"what stood at {block} before";
+                return $"the block at {block} reverts to its previous contents";
             default:
                 long offset = random.NextBelow(used);
                 disk.FlipBit(path, offset, (int)random.NextBelow(8));

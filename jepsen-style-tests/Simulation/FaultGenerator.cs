@@ -16,7 +16,7 @@ internal static class FaultGenerator
 {
     private const int HourMs = 3_600_000;
 
-    private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.SpoilState)];
+    private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.CorruptState)];
 
     /// <summary>
     /// Generates schedules of at most FsCheck's size in fault sequences, placed anywhere in the run and sorted by time.
@@ -82,7 +82,7 @@ internal static class FaultGenerator
         kind switch
         {
             FaultKind.Disconnect or FaultKind.DriftClock => Gen.Constant(0L),
-            <= FaultKind.SpoilTransfers or FaultKind.CutClients => MostlyUpTo(50, 2_500, 12_000),
+            <= FaultKind.CorruptTransfers or FaultKind.CutClients => MostlyUpTo(50, 2_500, 12_000),
             FaultKind.Wipe => Between(1, 3_000),
             FaultKind.Pause or FaultKind.Sleep => MostlyUpTo(20, 1_500, 10_000),
             FaultKind.Stop => Between(1, 2_000),
@@ -111,7 +111,7 @@ internal static class FaultGenerator
             FaultKind.FailRead or FaultKind.FailAllocate => Between(1, 6),
             >= FaultKind.FailCreate and <= FaultKind.FailSyncDirectory => Between(1, 3),
             FaultKind.FullDisk => Between(0, 2).Select(steps => steps * 512 * 1024),
-            FaultKind.DamageCheckpoint or FaultKind.SpoilState => Between(0, plan.Shards - 1),
+            FaultKind.CorruptCheckpoint or FaultKind.CorruptState => Between(0, plan.Shards - 1),
             _ => Gen.Constant(0L),
         };
 
@@ -165,14 +165,14 @@ internal static class FaultGenerator
     /// median would be ahead too.
     /// </summary>
     private static Gen<FaultEvent> JumpWall(SeedPlan plan) =>
-        from node in Gen.Elements<int>(plan.WrongClocks)
+        from node in Gen.Elements<int>(plan.SkewedClocks)
         from byMs in Gen.Frequency((1, Gen.Constant(0L)), (1, Between(-2_000, 2_000)), (1, Between(-HourMs, HourMs)))
         from salt in Salts()
         select new FaultEvent(
             0,
             FaultKind.JumpWall,
             FaultTarget.Node(node),
-            Amount: node == plan.WrongClocks[0] ? byMs : -Math.Abs(byMs),
+            Amount: node == plan.SkewedClocks[0] ? byMs : -Math.Abs(byMs),
             Salt: salt
         );
 
@@ -213,11 +213,11 @@ internal static class FaultGenerator
     /// </summary>
     private static Gen<FaultEvent[]> Corruption(SeedPlan plan) =>
         from kind in Gen.Elements(
-            FaultKind.DamageLog,
-            FaultKind.DamageLog,
-            FaultKind.DamageCheckpoint,
-            FaultKind.DamageHardState,
-            FaultKind.DamageIdentity
+            FaultKind.CorruptLog,
+            FaultKind.CorruptLog,
+            FaultKind.CorruptCheckpoint,
+            FaultKind.CorruptHardState,
+            FaultKind.CorruptIdentity
         )
         from tries in Tries(plan, kind, 37)
         from crash in Gen.Elements(FaultKind.Die, FaultKind.LosePower).SelectMany(crash => Of(crash, plan))

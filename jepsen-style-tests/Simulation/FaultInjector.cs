@@ -103,7 +103,7 @@ internal sealed class FaultInjector
             SortedDictionary<FaultKind, int> counts = skipReason is null ? _injected : _skipped;
             counts[fault.Kind] = counts.GetValueOrDefault(fault.Kind) + 1;
             if (skipReason is not null)
-                _history.Fault($"left out, {skipReason}: {fault}");
+                _history.Fault($"skipped, {skipReason}: {fault}");
             worked = true;
         }
 
@@ -113,7 +113,7 @@ internal sealed class FaultInjector
     /// <summary>Ends all faults, so that every node can run and all nodes are connected.</summary>
     public void HealAll()
     {
-        _history.Fault("everything heals");
+        _history.Fault("all faults heal");
         Heal(_cluster.Nodes.Select(node => node.Id).ToHashSet());
         _cluster.Network.Conditions = new NetworkConditions();
         foreach (SimulatedNode node in _cluster.Nodes)
@@ -205,7 +205,7 @@ internal sealed class FaultInjector
     public void InjectPermanent(FaultKind kind, SimulatedNode node, ulong salt)
     {
         FaultEvent fault = new(0, kind, FaultTarget.Node(node.Id.Value), DurationMs: long.MaxValue / 4000, Salt: salt);
-        _history.Fault($"for ever: {kind} of node {node.Id}");
+        _history.Fault($"permanent: {kind} of node {node.Id}");
         Inject(fault);
     }
 
@@ -215,14 +215,14 @@ internal sealed class FaultInjector
     private string? Inject(FaultEvent fault)
     {
         if (fault.Node.Resolve(_cluster) is not { } node)
-            return $"nobody is {fault.Node}";
+            return $"no node matches {fault.Node}";
         switch (fault.Kind)
         {
-            case <= FaultKind.SpoilTransfers:
+            case <= FaultKind.CorruptTransfers:
                 return _network.Inject(fault, node);
             case FaultKind.JumpWall:
                 node.Clock.WallOffsetMs = fault.Amount;
-                _history.Fault($"node {node.Id}: wall clock is wrong by {fault.Amount} ms");
+                _history.Fault($"node {node.Id}: wall clock is off by {fault.Amount} ms");
                 return null;
             case FaultKind.DriftClock:
                 node.Clock.Drift(fault.Amount);
@@ -242,7 +242,7 @@ internal sealed class FaultInjector
                 _history.Fault($"node {node.Id} loses power while it is down");
                 node.Disk.Crash(CrashMode.PowerLoss, new SplitMix64(fault.Salt));
                 return null;
-            case FaultKind.DamageLog or FaultKind.DamageCheckpoint or FaultKind.DamageHardState or FaultKind.DamageIdentity:
+            case FaultKind.CorruptLog or FaultKind.CorruptCheckpoint or FaultKind.CorruptHardState or FaultKind.CorruptIdentity:
             case >= FaultKind.FailCreate and <= FaultKind.BreakDisk:
                 // If the node is down, the fault takes effect when it starts.
                 return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Inject(fault, node);
@@ -265,7 +265,7 @@ internal sealed class FaultInjector
                 return null;
             case FaultKind.Wipe:
                 return Wipe(fault, node);
-            case FaultKind.SpoilState:
+            case FaultKind.CorruptState:
                 return CorruptState(fault, node);
             case FaultKind.Pause:
                 _history.Fault($"node {node.Id} is paused for {fault.DurationMs} ms");
@@ -278,7 +278,7 @@ internal sealed class FaultInjector
             case FaultKind.HandOver:
                 if (fault.Other.Resolve(_cluster) is not { } other || other == node)
                     return "no other node";
-                _history.Fault($"node {node.Id} is asked to hand shard {fault.Amount} over to node {other.Id}");
+                _history.Fault($"node {node.Id} is asked to transfer leadership of shard {fault.Amount} to node {other.Id}");
                 node.Node!.Parts.Replica.Post(new HandOver(new ShardId((ushort)fault.Amount), other.Id));
                 return null;
             case FaultKind.RemoveMember or FaultKind.AddLearner or FaultKind.PromoteLearner:
@@ -328,7 +328,7 @@ internal sealed class FaultInjector
     private string? CutClients(FaultEvent fault, SimulatedNode node)
     {
         bool breaks = (fault.Salt & 1) == 1;
-        _history.Fault($"clients do not reach node {node.Id} for {fault.DurationMs} ms{(breaks ? ", connections break" : "")}");
+        _history.Fault($"clients cannot reach node {node.Id} for {fault.DurationMs} ms{(breaks ? ", connections break" : "")}");
         node.IsCutFromClients = true;
         if (breaks)
             node.ClientBreaks++;
@@ -358,7 +358,7 @@ internal sealed class FaultInjector
         _stopping.Remove(node.Id);
         _armed.Remove(node.Id);
         node.Wake();
-        _history.Fault($"node {node.Id} crashes: {mode}{(silently ? ", and nobody is told" : "")}");
+        _history.Fault($"node {node.Id} crashes: {mode}{(silently ? ", without notifying its peers" : "")}");
         _cluster.Crash(node, mode, new SplitMix64(fault.Salt), silently);
         if (IsHealed(node))
             Later(fault.DurationMs, () => Start(node));

@@ -40,7 +40,7 @@ internal enum FaultKind
     BreakTransfers,
 
     /// <summary>Corrupts the data in checkpoint transfers from the node, while the frames stay valid.</summary>
-    SpoilTransfers,
+    CorruptTransfers,
 
     /// <summary>
     /// Blocks traffic between the node and its clients, but not its peers. With an odd salt, client connections also break.
@@ -147,16 +147,16 @@ internal enum FaultKind
     FullDisk,
 
     /// <summary>Corrupts a log segment with a bit flip, a misdirected block or a lost write.</summary>
-    DamageLog,
+    CorruptLog,
 
     /// <summary>Corrupts a shard's checkpoint file in the same ways. The amount selects the shard.</summary>
-    DamageCheckpoint,
+    CorruptCheckpoint,
 
     /// <summary>Corrupts one copy of the hard state; see <see cref="DiskCorruptionKind"/>.</summary>
-    DamageHardState,
+    CorruptHardState,
 
     /// <summary>Flips a bit in one copy of the identity.</summary>
-    DamageIdentity,
+    CorruptIdentity,
 
     /// <summary>Erases everything the node has stored.</summary>
     Wipe,
@@ -165,5 +165,5 @@ internal enum FaultKind
     /// Flips a bit in the node's in-memory state of a shard (given by the amount). After the duration, the leader proposes a
     /// checkpoint position, which exposes the divergence.
     /// </summary>
-    SpoilState,
+    CorruptState,
 }

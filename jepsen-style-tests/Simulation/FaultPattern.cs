@@ -21,7 +21,7 @@ internal enum FaultPattern
     Disconnect,
     Clog,
     BreakTransfers,
-    SpoilTransfers,
+    CorruptTransfers,
     Die,
     LosePower,
     CrashInDisk,

@@ -16,7 +16,7 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
     /// <summary>By this time a request is either waiting or has been admitted.</summary>
     private const long ArrivedMs = 20;
 
-    private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _waiting = [];
+    private readonly List<(Operation Call, Task<CommandOutcome> Response)> _waiting = [];
 
     public void Verify(string queue)
     {
@@ -59,7 +59,7 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         }
 
         cluster.RunUntil(
-            () => _waiting.Exists(call => call.Answer.IsCompleted),
+            () => _waiting.Exists(call => call.Response.IsCompleted),
             $"a waiting enqueue is admitted once there is capacity: {_waiting[0].Call}",
             SoonMs
         );
@@ -83,7 +83,7 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
                 admitted++;
         }
 
-        _waiting.RemoveAll(call => call.Answer.IsCompleted);
+        _waiting.RemoveAll(call => call.Response.IsCompleted);
         return admitted;
     }
 }

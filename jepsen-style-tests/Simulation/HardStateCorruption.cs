@@ -66,12 +66,12 @@ internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int
     }
 
     public override string ToString() =>
-        $"{Path}, place {Slot}: {Way switch
+        $"{Path}, slot {Slot}: {Way switch
     {
-        DiskCorruptionKind.Torn => $"from byte {At} on what stood there before",
-        DiskCorruptionKind.Misdirected => $"what stands in {Source}, place {At}",
+        DiskCorruptionKind.Torn => $"previous contents from byte {At}",
+        DiskCorruptionKind.Misdirected => $"the contents of {Source}, slot {At}",
         DiskCorruptionKind.Zeroed => "zeros",
-        DiskCorruptionKind.Stale => "what stood there before",
+        DiskCorruptionKind.Stale => "previous contents",
         _ => $"a bit of byte {At} flips",
     }}";
 }

@@ -22,8 +22,8 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
     /// <summary>The window within which jobs arrive and short waits expire.</summary>
     private const long WindowMs = 4;
 
-    private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _waiting = [];
-    private readonly List<(Operation Call, Task<CommandOutcome> Answer)> _enqueues = [];
+    private readonly List<(Operation Call, Task<CommandOutcome> Response)> _waiting = [];
+    private readonly List<(Operation Call, Task<CommandOutcome> Response)> _enqueues = [];
 
     public void Verify(Workload workload)
     {
@@ -51,14 +51,14 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
                 cluster.Step(cluster.Clock.MonotonicMicroseconds + random.NextBelow(WindowMs * 1000));
         }
 
-        cluster.RunUntil(() => _enqueues.TrueForAll(call => call.Answer.IsCompleted), "new jobs are accepted or rejected");
+        cluster.RunUntil(() => _enqueues.TrueForAll(call => call.Response.IsCompleted), "new jobs are accepted or rejected");
         cluster.RunUntil(
             () => FindStarvedRequest() is null,
             "no job is ready while a lease request is waiting for its queue",
             SoonMs
         );
         RunTally.Count(tally.Healed, "lease requests that waited concurrently", _waiting.Count);
-        cluster.RunUntil(() => _waiting.TrueForAll(call => call.Answer.IsCompleted), "lease requests complete", 2 * WaitMs);
+        cluster.RunUntil(() => _waiting.TrueForAll(call => call.Response.IsCompleted), "lease requests complete", 2 * WaitMs);
         RecordAll(_enqueues);
         List<Operation> leases = RecordAll(_waiting);
         // A retry returns the same leases as the original request.
@@ -95,7 +95,7 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
 
     /// <summary>Returns a request that is still waiting although a job is ready for it.</summary>
     private Operation? FindStarvedRequest() =>
-        _waiting.Find(call => !call.Answer.IsCompleted && call.Call.Queues.Any(HasReady)).Call;
+        _waiting.Find(call => !call.Response.IsCompleted && call.Call.Queues.Any(HasReady)).Call;
 
     private bool HasReady(string queue)
     {
@@ -107,12 +107,12 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
     private SimulatedNode AnyNode() => cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
 
     private void Send(
-        List<(Operation Call, Task<CommandOutcome> Answer)> calls,
+        List<(Operation Call, Task<CommandOutcome> Response)> calls,
         SimulatedNode node,
         (Operation Call, byte[] Body) call
     ) => calls.Add((call.Call, SeedEnd.Send(history, call.Call, node.Node!, call.Body)));
 
-    private List<Operation> RecordAll(List<(Operation Call, Task<CommandOutcome> Answer)> calls)
+    private List<Operation> RecordAll(List<(Operation Call, Task<CommandOutcome> Response)> calls)
     {
         foreach ((Operation call, Task<CommandOutcome> answer) in calls)
         {

@@ -26,16 +26,16 @@ internal sealed class NetworkFaults(FaultContext context)
             or FaultKind.CutOneWay
             or FaultKind.Disconnect
             or FaultKind.Clog when other is null || other == node:
-                return "no two nodes";
+                return "two distinct nodes are required";
             case FaultKind.Disconnect:
                 context.Report($"connection {node.Id}-{other!.Id} breaks");
                 Network.Disconnect(node.Id, other.Id);
                 return null;
             case FaultKind.Clog:
-                context.Report($"{node.Id}>{other!.Id} stands still for {fault.DurationMs} ms");
+                context.Report($"{node.Id}>{other!.Id} stalls for {fault.DurationMs} ms");
                 Network.Clog(node.Id, other.Id, context.Now + (fault.DurationMs * 1000));
                 return null;
-            case FaultKind.BreakTransfers or FaultKind.SpoilTransfers:
+            case FaultKind.BreakTransfers or FaultKind.CorruptTransfers:
                 return DisruptTransfers(fault, node);
             case FaultKind.LoseMessages:
                 return LoseMessages(fault, node);
@@ -109,8 +109,8 @@ internal sealed class NetworkFaults(FaultContext context)
 
     private string? DisruptTransfers(FaultEvent fault, SimulatedNode node)
     {
-        bool corrupts = fault.Kind == FaultKind.SpoilTransfers;
-        context.Report($"checkpoints from node {node.Id} {(corrupts ? "are spoilt" : "break off")} for {fault.DurationMs} ms");
+        bool corrupts = fault.Kind == FaultKind.CorruptTransfers;
+        context.Report($"checkpoints from node {node.Id} {(corrupts ? "are corrupted" : "are interrupted")} for {fault.DurationMs} ms");
         Set(true);
         context.Later(fault.DurationMs, () => Set(false));
         return null;

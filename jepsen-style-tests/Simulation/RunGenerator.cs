@@ -28,7 +28,7 @@ internal static class RunGenerator
         from durationMs in Gen.Choose(15_000, 50_000)
         from pages in Gen.Elements(4_000, 200, 24, 24)
         from majorityFirst in Gen.Elements(true, true, false)
-        from wrongClocks in WrongClocks(nodes)
+        from skewedClocks in SkewedClocks(nodes)
         from fromMemory in Gen.Frequency((11, Gen.Constant(false)), (1, Gen.Constant(true)))
         select new SeedPlan
         {
@@ -41,11 +41,11 @@ internal static class RunGenerator
             Weights = [], // faults are generated individually
             ResidentPages = pages,
             HealsMajorityFirst = majorityFirst,
-            WrongClocks = wrongClocks,
+            SkewedClocks = skewedClocks,
         };
 
     /// <summary>Picks a minority of the nodes.</summary>
-    private static Gen<int[]> WrongClocks(int nodes) =>
+    private static Gen<int[]> SkewedClocks(int nodes) =>
         from order in Gen.Shuffle(Enumerable.Range(1, nodes))
         from count in Gen.Choose(1, (nodes - 1) / 2)
         select order.Take(count).ToArray();

@@ -85,7 +85,7 @@ internal sealed class RunTally
 
     public void WantsMajority() => MajorityWanted++;
 
-    public void Record(StartChecker starts, CorruptDiskScan damaged, DiskFaults disks)
+    public void Record(StartChecker starts, CorruptDiskScan corruptDisks, DiskFaults disks)
     {
         foreach ((string way, int times) in disks.HardStates)
             Count(HardStates, way, times);
@@ -94,7 +94,7 @@ internal sealed class RunTally
         StartsUnchecked = starts.Unchecked;
         foreach ((string why, int times) in starts.Failed)
             Count(StartsThatFailed, why, times);
-        CorruptedNodesRecovered = damaged.Count;
+        CorruptedNodesRecovered = corruptDisks.Count;
     }
 
     public static void Count(SortedDictionary<string, int> counts, string what, int times = 1) =>
@@ -151,7 +151,7 @@ internal sealed class RunTally
                 + $"{NodesReplayed} replayed the log because no majority could decide\n"
                 + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; "
                 + $"concurrent client calls: {CallsDuringMajority}\n"
-                + $"after everything had healed: {Join(Healed)}"
+                + $"after all faults had healed: {Join(Healed)}"
         );
 
     private static string Join(SortedDictionary<string, int> counts) =>

@@ -117,7 +117,7 @@ internal sealed class RunTotals
         }
 
         text.AppendLine(culture, $"operations: {_operations.Values.Sum()} ({Join(_operations)})");
-        text.AppendLine(culture, $"refused: {_refusals.Values.Sum()} ({Join(_refusals)})");
+        text.AppendLine(culture, $"rejected: {_refusals.Values.Sum()} ({Join(_refusals)})");
         text.AppendLine(
             culture,
             $"events: {Events}, {Events / Math.Max(0.001, elapsed.TotalSeconds):F0} per second, "
@@ -133,7 +133,7 @@ internal sealed class RunTotals
         text.AppendLine(culture, $"recovery time after faults ended: {Times}");
         text.AppendLine(
             culture,
-            $"jobs became ready late by: {RecoveryTimes.Percentiles(_lateMs)}; after everything had healed: "
+            $"jobs became ready late by: {RecoveryTimes.Percentiles(_lateMs)}; after all faults had healed: "
                 + $"{RecoveryTimes.Percentiles(_lateHealedMs)}"
         );
         text.AppendLine(

@@ -65,13 +65,13 @@ internal sealed record SeedPlan
     /// In a five-node cluster, the second of them is only ever behind. All clocks may also be set back together
     /// (<see cref="FaultPattern.SetWalls"/>), which cannot make anything happen early.
     /// </summary>
-    public required IReadOnlyList<int> WrongClocks { get; init; }
+    public required IReadOnlyList<int> SkewedClocks { get; init; }
 
     /// <summary>
     /// Whether a bit flips in one node's state, usually while too many nodes are down for a majority to decide which state is
     /// correct.
     /// </summary>
-    public bool SpoilsState { get; init; }
+    public bool CorruptsState { get; init; }
 
     public static SeedPlan Draw(RandomStreams streams)
     {
@@ -101,8 +101,8 @@ internal sealed record SeedPlan
             ResidentPages = UsualResidentPages + (int)random.NextBelow(MaxResidentPages + 1 - UsualResidentPages),
             HealsMajorityFirst = OneIn(2) | streams.Open("majority too").NextBelow(5) < 2,
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, Weight(pattern, streams)))],
-            WrongClocks = DrawWrongClocks(nodes, random),
-            SpoilsState = streams.Open("spoiled state").NextBelow(12) == 0,
+            SkewedClocks = GenerateSkewedClocks(nodes, random),
+            CorruptsState = streams.Open("spoiled state").NextBelow(12) == 0,
         };
     }
 
@@ -117,11 +117,12 @@ internal sealed record SeedPlan
         $"{Nodes} nodes, {Shards} shards, {DurationMs} ms, {ResidentPages} pages in memory, limits of "
         + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
         + $"reads, {MaxQueuedBytes} bytes per connection, "
-        + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority first, " : "")}{(SpoilsState ? "a bit flips in a state, " : "")}{Weather}, "
-        + $"wrong clocks {string.Join(' ', WrongClocks)}, a fault every {FaultGapMs} ms from "
+        + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
+        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{Weather}, "
+        + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
 
-    private static List<int> DrawWrongClocks(int nodes, SplitMix64 random)
+    private static List<int> GenerateSkewedClocks(int nodes, SplitMix64 random)
     {
         int first = 1 + (int)random.NextBelow(nodes);
         return nodes < 5 || random.NextBelow(2) == 0

@@ -87,7 +87,7 @@ internal sealed partial class SeedRun : IDisposable
 
         _end = new SeedEnd(_cluster, _watch, History, workload, Tally);
         // A backup copies one node's checkpoints, so it would contain a flipped bit that the cluster has not noticed yet.
-        if (workload.TakesBackups && !plan.SpoilsState)
+        if (workload.TakesBackups && !plan.CorruptsState)
             _backups = new BackupClient(_cluster, streams.Open("backups"), Tally);
     }
 

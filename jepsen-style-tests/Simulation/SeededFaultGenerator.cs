@@ -24,7 +24,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             Add(PickPattern(weights));
         }
 
-        if (plan.SpoilsState)
+        if (plan.CorruptsState)
             AddStateCorruption();
 
         // Sequences of events overlap, so sort by time. Events with equal times stay in generation order.
@@ -89,7 +89,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         switch (pattern)
         {
             case FaultPattern.JumpWall:
-                FaultTarget wrong = WrongClock;
+                FaultTarget wrong = SkewedClock;
                 Add(FaultKind.JumpWall, wrong, amount: OneIn(3) ? 0 : Allowed(wrong, Below(2 * HourMs) - HourMs));
                 break;
             case FaultPattern.Pause:
@@ -135,8 +135,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             case FaultPattern.BreakTransfers:
                 Add(FaultKind.BreakTransfers, Pick(), CutMs());
                 break;
-            case FaultPattern.SpoilTransfers:
-                Add(FaultKind.SpoilTransfers, Pick(), CutMs());
+            case FaultPattern.CorruptTransfers:
+                Add(FaultKind.CorruptTransfers, Pick(), CutMs());
                 break;
             case FaultPattern.Halves or FaultPattern.Bridge or FaultPattern.Ring:
                 Add(FaultKind.Partition, FaultTarget.Node(1), CutMs(), amount: CutLinks(pattern));
@@ -181,7 +181,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                 long beats = 3 + Below(20);
                 for (long i = 0; i < beats; i++)
                 {
-                    FaultTarget strobed = WrongClock;
+                    FaultTarget strobed = SkewedClock;
                     Add(FaultKind.JumpWall, strobed, amount: i % 2 == 0 ? Allowed(strobed, swingMs) : 0, afterMs: i * beatMs);
                 }
 
@@ -244,14 +244,14 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         FaultTarget node = FaultTarget.Node(1 + (int)Below(plan.Nodes));
         FaultKind kind = Below(12) switch
         {
-            0 => FaultKind.DamageIdentity,
-            1 or 2 => FaultKind.DamageHardState,
-            3 or 4 or 5 => FaultKind.DamageCheckpoint,
-            _ => FaultKind.DamageLog,
+            0 => FaultKind.CorruptIdentity,
+            1 or 2 => FaultKind.CorruptHardState,
+            3 or 4 or 5 => FaultKind.CorruptCheckpoint,
+            _ => FaultKind.CorruptLog,
         };
         // The first attempt often fails because the node's newest entries are still in flight.
         for (int attempt = 0; attempt < 4; attempt++)
-            Add(kind, node, DownMs(), kind == FaultKind.DamageCheckpoint ? Below(plan.Shards) : 0, afterMs: attempt * 37);
+            Add(kind, node, DownMs(), kind == FaultKind.CorruptCheckpoint ? Below(plan.Shards) : 0, afterMs: attempt * 37);
         if (!OneIn(4))
             Add(OneIn(2) ? FaultKind.Die : FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: 150 + Below(400));
     }
@@ -271,7 +271,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         const long TriesMs = 3_000;
         long shownMs = TriesMs + Below(2_000);
         for (long afterMs = 0; afterMs < TriesMs; afterMs += 150)
-            Add(FaultKind.SpoilState, FaultTarget.Node(victim), shownMs, shard, afterMs: afterMs);
+            Add(FaultKind.CorruptState, FaultTarget.Node(victim), shownMs, shard, afterMs: afterMs);
         if (OneIn(4))
             return;
         for (int i = 1; i <= plan.Nodes / 2; i++)
@@ -371,10 +371,10 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     /// If two clocks are wrong, the second is only ever behind. If both were ahead and two other nodes were unreachable, the
     /// median would be ahead too.
     /// </summary>
-    private long Allowed(FaultTarget wrong, long byMs) => wrong.Number == plan.WrongClocks[0] ? byMs : -Math.Abs(byMs);
+    private long Allowed(FaultTarget wrong, long byMs) => wrong.Number == plan.SkewedClocks[0] ? byMs : -Math.Abs(byMs);
 
     /// <summary>Only a minority's clocks may be wrong. With two of three, even the median would be wrong.</summary>
-    private FaultTarget WrongClock => FaultTarget.Node(plan.WrongClocks[(int)Below(plan.WrongClocks.Count)]);
+    private FaultTarget SkewedClock => FaultTarget.Node(plan.SkewedClocks[(int)Below(plan.SkewedClocks.Count)]);
 
     private void AddPair(FaultKind kind, long durationMs, long amount = 0)
     {

@@ -217,7 +217,7 @@ internal static class Shrinker
     private static RunCase WithThreeNodes(RunCase run) =>
         run with
         {
-            Plan = run.Plan with { Nodes = 3, WrongClocks = [.. run.Plan.WrongClocks.Where(number => number <= 3).Take(1)] },
+            Plan = run.Plan with { Nodes = 3, SkewedClocks = [.. run.Plan.SkewedClocks.Where(number => number <= 3).Take(1)] },
             Schedule = new FaultSchedule([
                 .. run.Schedule.Events.Where(fault => Exists(fault.Node) && Exists(fault.Other) && IsAllowed(run, fault)),
             ]),
@@ -239,7 +239,7 @@ internal static class Shrinker
     private static bool IsAllowed(RunCase run, FaultEvent fault) =>
         fault.Kind != FaultKind.JumpWall
         || fault.Amount <= 0
-        || fault.Node.Number == run.Plan.WrongClocks.FirstOrDefault(number => number <= 3);
+        || fault.Node.Number == run.Plan.SkewedClocks.FirstOrDefault(number => number <= 3);
 
     private static RunCase Replaced(RunCase run, int index, FaultEvent fault)
     {

@@ -49,7 +49,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
             bytes += name.ContentBytes;
         Carry();
         long end = _requestedBytes += bytes;
-        TransferReadResult onTimeout = TransferReadResult.Break("nothing came");
+        TransferReadResult onTimeout = TransferReadResult.Break("timed out");
         _responses.Enqueue(Later(network.TransferMicroseconds, () => Read(requested), onTimeout, cancellation, end));
         return ValueTask.FromResult<string?>(null);
     }
@@ -156,7 +156,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         if (_broken is not null)
             return TransferReadResult.Break(_broken);
         if (_sender!.IsGone)
-            return TransferReadResult.Break("the other side is gone");
+            return TransferReadResult.Break("the peer is gone");
         if (Path.BreaksTransfers)
             return TransferReadResult.Break("the connection broke");
         byte[] buffer = new byte[TransferLimits.MaxContentBytes];

@@ -130,9 +130,9 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
             .. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard)),
         ];
         bool lostHardState = found.Exists(shard => shard.HardState is null);
-        bool lacksLog = node.Damaged.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
+        bool isLogEmpty = node.Damaged.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
         Require.That(
-            !lostHardState || !_hadHardState || lacksLog,
+            !lostHardState || !_hadHardState || isLogEmpty,
             $"P10: node {node.Id} lost its term and vote although a copy was intact"
         );
         Require.That(

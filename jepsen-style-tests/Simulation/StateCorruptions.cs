@@ -34,7 +34,7 @@ internal sealed class StateCorruptions
     public string? Flip(SimulatedNode node, ShardId shard)
     {
         if (Any)
-            return "a bit has flipped before";
+            return "a bit has already been flipped";
         ShardApply apply = node.Node!.Parts.Applies[shard.Value];
         if (apply.LacksState)
             return "it has no state yet";

@@ -45,5 +45,5 @@ internal enum StepKind
     BurstEnd,
 
     /// <summary>Acts on the burst's jobs just as their retention ends.</summary>
-    BurstForget,
+    BurstEvict,
 }

@@ -194,11 +194,11 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             return;
         }
 
-        List<(long Least, long Most)> offsets = [.. heard.Select(voter => SampleRange(node, voter.Id))];
+        List<(long Min, long Max)> offsets = [.. heard.Select(voter => SampleRange(node, voter.Id))];
         // The leader may follow a clock that jumps back and forth between two checks.
         List<long> own = WallOffsets(node.Id, CheckIntervalMicroseconds * 2 / 1_000);
-        long min = LowerMedian(own.Min(), offsets.Select(offset => offset.Least));
-        long max = LowerMedian(own.Max(), offsets.Select(offset => offset.Most));
+        long min = LowerMedian(own.Min(), offsets.Select(offset => offset.Min));
+        long max = LowerMedian(own.Max(), offsets.Select(offset => offset.Max));
         _checker.CheckConvergence(
             replica.Shard,
             replica.Raft.Term.Value,
@@ -207,7 +207,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
             node.Clock.MonotonicMicroseconds,
             NowMs + min,
             NowMs + max,
-            NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Least)], voters.Count)
+            NowMs + Agreed([own.Min(), .. offsets.Select(offset => offset.Min)], voters.Count)
         );
     }
 
@@ -215,7 +215,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// Returns the range of offsets that a leader's sample of another clock may have. A sample that was held up in transit may be
     /// arbitrarily late.
     /// </summary>
-    private (long Least, long Most) SampleRange(SimulatedNode leader, NodeId other)
+    private (long Min, long Max) SampleRange(SimulatedNode leader, NodeId other)
     {
         ClockHistory history = _history[leader.Id];
         bool wasPaused = NowMs - history.PausedAtMs <= SampleMs;
@@ -238,7 +238,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// <summary>
     /// Returns the range of offsets of the lower median of the leader's own clock and any samples that it may hold.
     /// </summary>
-    private (long Least, long Most) Median(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
+    private (long Min, long Max) Median(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
         long own = leader.Clock.WallOffsetMs;
         ClockHistory history = _history[leader.Id];

@@ -234,7 +234,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     public override string ToString() =>
         $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, "
-        + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}"
+        + $"{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
     /// One seed in four has busy clients. The others make a few calls per second, which leaves time for more seeds.

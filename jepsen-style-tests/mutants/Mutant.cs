@@ -13,7 +13,7 @@ public enum Mutant
     TermBeforeDurable,
 
     /// <summary>The second hard state file is used whenever it is intact, even if its copy is older.</summary>
-    OlderPromisesCount,
+    StaleHardStateUsed,
 
     /// <summary>Stepping down within a term clears the node's vote.</summary>
     VoteClearedOnStepDown,
@@ -33,7 +33,7 @@ public enum Mutant
     LateReplyConfirmsRead,
 
     /// <summary>One node's response to a read round also counts for the next round.</summary>
-    ReadAnswerCountsTwice,
+    ReadReplyCountsTwice,
 
     /// <summary>The longer log counts as the newer one, whatever its last term.</summary>
     LongerLogIsNewer,
@@ -42,7 +42,7 @@ public enum Mutant
     MatchBeyondPrefix,
 
     /// <summary>An append is accepted although the previous entry has a different term.</summary>
-    MismatchTakenForMatch,
+    TermMismatchAccepted,
 
     /// <summary>A delayed append truncates the entries that follow it.</summary>
     LateAppendTruncates,
@@ -68,7 +68,7 @@ public enum Mutant
     NoPreVote,
 
     /// <summary>A leader with a stale term is not notified of the higher term.</summary>
-    HigherTermNotTold,
+    HigherTermNotReported,
 
     /// <summary>Memberships change before an entry of the leader's term is committed.</summary>
     MembershipBeforeTermCommit,
@@ -77,7 +77,7 @@ public enum Mutant
     MembershipAtCommit,
 
     /// <summary>In a joint membership, only the incoming half has to agree.</summary>
-    JointOfOneHalf,
+    JointQuorumIgnoresOutgoing,
 
     /// <summary>A membership stays in effect when its entry is truncated.</summary>
     MembershipKeptOnTruncation,
@@ -101,13 +101,13 @@ public enum Mutant
     SyncRetried,
 
     /// <summary>A corrupt batch is treated as the end of the log even if it had been synced.</summary>
-    DamageTakenForTornTail,
+    CorruptionTreatedAsTornTail,
 
     /// <summary>The applied index in a checkpoint is older than the state.</summary>
-    AppliedIndexApart,
+    StaleAppliedIndex,
 
     /// <summary>Applying an entry depends on which node does it.</summary>
-    ApplyLooksAtNode,
+    ApplyDependsOnNode,
 
     /// <summary>A lease that expired while there was no leader is restarted.</summary>
     LeaseRestartsAtFailover,
@@ -136,7 +136,7 @@ public enum Mutant
     KeyFreeWhenLeased,
 
     /// <summary>Timer-driven changes to a job, such as lease expiry or becoming due, do not increase its version.</summary>
-    VersionKeptByTime,
+    TimersDoNotBumpVersion,
 
     /// <summary>The idempotency window confuses seconds with milliseconds.</summary>
     KeyWindowInSeconds,
@@ -174,7 +174,7 @@ public enum Mutant
     PagesOfAnotherIndex,
 
     /// <summary>A node whose log was truncated or lost after a checkpoint votes as if the log had always ended there.</summary>
-    VoteFloorForgotten,
+    VoteFloorLost,
 
     /// <summary>A leader proposes a membership before the previous one is committed.</summary>
     MembershipsOverlap,
@@ -183,27 +183,27 @@ public enum Mutant
     StepOnOneClock,
 
     /// <summary>One of two lease requests returns empty although jobs are ready.</summary>
-    ReadyJobsNotGiven,
+    ReadyJobsNotLeased,
 
     /// <summary>A waiting lease request is not woken when a job becomes ready.</summary>
-    ReadyJobWakesNobody,
+    NoWakeOnReadyJob,
 
     /// <summary>
     /// Jobs that a lease request reserved but did not take do not wake the requests that were held back for it.
     /// </summary>
-    LeftJobsWakeNobody,
+    NoWakeOnUnusedReservation,
 
     /// <summary>A lease request returns empty if other requests in flight have reserved all ready jobs.</summary>
-    CountedOnIsTaken,
+    ReservedTreatedAsLeased,
 
     /// <summary>A reader that waits for a job is not woken when the job finishes.</summary>
-    FinishedJobWakesNobody,
+    NoWakeOnFinishedJob,
 
     /// <summary>An enqueue that waits for capacity is not woken when there is some.</summary>
-    RoomWakesNobody,
+    NoWakeOnFreeCapacity,
 
     /// <summary>Requests that were in flight to the leader when the connection broke are not resent.</summary>
-    RequestsNotSentAgain,
+    RequestsNotResent,
 
     /// <summary>A bulk retry restarts jobs that have succeeded.</summary>
     BulkRetriesSucceeded,
@@ -212,7 +212,7 @@ public enum Mutant
     /// A purge, redrive or bulk change that is running when a state is opened restarts its scan, or the current part of it, from
     /// the beginning.
     /// </summary>
-    OperationBeginsAgain,
+    OperationRestartsScan,
 
     /// <summary>A lease request takes a job that an accepted bulk cancel has not reached yet.</summary>
     LeaseIgnoresBulkCancel,
@@ -249,10 +249,10 @@ public enum Mutant
     /// <summary>
     /// Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.
     /// </summary>
-    RestoreForgetsMessages,
+    RestoreDropsMessages,
 
     /// <summary>Follow-up jobs are enqueued only on the node that received the client's request.</summary>
-    FollowUpsOnlyWhereAsked,
+    FollowUpsOnlyOnReceivingNode,
 
     /// <summary>A job with several dependencies starts when the first of them has ended.</summary>
     DependentStartsEarly,
@@ -270,5 +270,5 @@ public enum Mutant
     DependentIsDeadLettered,
 
     /// <summary>A job whose lease expired because its worker or node died counts towards its named limits forever.</summary>
-    ExpiredLeaseKeepsItsPlace,
+    ExpiredLeaseKeepsItsPermit,
 }

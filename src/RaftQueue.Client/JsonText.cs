@@ -70,7 +70,7 @@ public readonly record struct JsonText
         new(JsonSerializer.Serialize(value, options ?? DefaultOptions));
 
     /// <summary>Serializes a value to JSON using source-generated metadata.</summary>
-    public static JsonText From<T>(T value, JsonTypeInfo<T> type) => new(JsonSerializer.Serialize(value, type));
+    public static JsonText From<T>(T value, JsonTypeInfo<T> jsonTypeInfo) => new(JsonSerializer.Serialize(value, jsonTypeInfo));
 
     /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
@@ -135,7 +135,7 @@ public readonly record struct JsonText
     public T? To<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Text, options ?? DefaultOptions);
 
     /// <summary>Deserializes the value using source-generated metadata.</summary>
-    public T? To<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Text, type);
+    public T? To<T>(JsonTypeInfo<T> jsonTypeInfo) => JsonSerializer.Deserialize(Text, jsonTypeInfo);
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     internal object? To(Type type, JsonSerializerOptions? options) =>

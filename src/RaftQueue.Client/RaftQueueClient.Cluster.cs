@@ -11,7 +11,7 @@ public sealed partial class RaftQueueClient
     /// <exception cref="RaftQueueException">
     /// The node cannot become the leader now (<c>wrong_state</c>) or does not exist (<c>invalid_request</c>).
     /// </exception>
-    public Task MoveLeaderAsync(int node, int? shard = null, CancellationToken cancellationToken = default) =>
+    public Task TransferLeadershipAsync(int node, int? shard = null, CancellationToken cancellationToken = default) =>
         _api.SendAsync(
             Post("v1/cluster/leader", new LeaderRequest(node, shard), ClientJson.Default.LeaderRequest, key: null),
             cancellationToken

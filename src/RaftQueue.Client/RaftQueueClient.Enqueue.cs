@@ -102,7 +102,7 @@ public sealed partial class RaftQueueClient
     /// </summary>
     internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
     {
-        string error = $"A follow-up job was refused: {reason}";
+        string error = $"A follow-up job was rejected: {reason}";
         return outcome is JobOutcome.Failure failure
             ? new(failure with { Error = $"{error}\n{failure.Error}", FollowUps = null })
             : WithFollowUpsAsync(run, JobOutcome.Failed(error));
@@ -314,13 +314,13 @@ public sealed partial class RaftQueueClient
     public Task<EnqueuedJob> EnqueueAsync<T>(
         string queue,
         T payload,
-        JsonTypeInfo<T> type,
+        JsonTypeInfo<T> jsonTypeInfo,
         NewJob? options = null,
         CancellationToken cancellationToken = default
     ) =>
         EnqueueAsync(
             queue,
-            ToJob(JsonText.FromPayload(payload, type), JobTypes.TypeOf(payload), options),
+            ToJob(JsonText.FromPayload(payload, jsonTypeInfo), JobTypes.TypeOf(payload), options),
             cancellationToken: cancellationToken
         );
 
@@ -352,13 +352,13 @@ public sealed partial class RaftQueueClient
     private static ApiRequest EnqueueRequest<T>(
         string queue,
         T body,
-        JsonTypeInfo<T> type,
+        JsonTypeInfo<T> jsonTypeInfo,
         string? idempotencyKey,
         TimeSpan? wait
     )
     {
         string query = wait is { } time ? $"?waitMs={MillisecondsConverter.ToMilliseconds(time)}" : "";
-        return Post($"v1/queues/{Uri.EscapeDataString(queue)}/jobs{query}", body, type, idempotencyKey ?? NewKey()) with
+        return Post($"v1/queues/{Uri.EscapeDataString(queue)}/jobs{query}", body, jsonTypeInfo, idempotencyKey ?? NewKey()) with
         {
             Wait = wait ?? default,
         };

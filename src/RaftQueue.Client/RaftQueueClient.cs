@@ -276,7 +276,8 @@ public sealed partial class RaftQueueClient : IDisposable
     )
     {
         string path =
-            $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}{(includeContent ? "" : "&fields=" + SummaryFields)}{filter?.ToQuery()}";
+            $"v1/jobs?limit=1000{(newestFirst ? "&order=newest" : "")}"
+            + $"{(includeContent ? "" : "&fields=" + SummaryFields)}{filter?.ToQuery()}";
         return PagesAsync(path, cancellationToken).SelectMany(page => page.Jobs!);
     }
 

@@ -58,17 +58,17 @@ internal sealed class Elections
     /// Whether the node may campaign and vote for any candidate that is at least as up to date. This requires that the membership
     /// lists its incarnation, its hard state is intact, and it is not missing entries that it once held.
     /// </summary>
-    public bool CanVote => !_hardStateLost && !LacksLog && _state.IsMember;
+    public bool CanVote => !_hardStateLost && !IsLogIncomplete && _state.IsMember;
 
     /// <summary>Whether the log lost entries and has not yet grown back to its previous end.</summary>
-    public bool LacksLog => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
+    public bool IsLogIncomplete => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
 
     /// <summary>
     /// Clears the vote floor once the log has reached it. A later truncation cannot remove acknowledged entries.
     /// </summary>
     public void LogChanged()
     {
-        if (!LacksLog)
+        if (!IsLogIncomplete)
             _voteFloor = null;
     }
 
@@ -196,7 +196,7 @@ internal sealed class Elections
     {
         if (!_state.Log.IsUpToDate(candidate.LogTerm, candidate.Index))
             return false;
-        if (_hardStateLost || !LacksLog || _voteFloor is not { } floor)
+        if (_hardStateLost || !IsLogIncomplete || _voteFloor is not { } floor)
             return CanVote;
         return (candidate.LogTerm, candidate.Index).CompareTo(floor) >= 0
             && _state.Members?.Contains(_state.Self, _state.Options.SelfIncarnation) != false;

@@ -57,7 +57,7 @@ public sealed class JobContext
     /// The results exceed the 8 MiB that a lease carries. Read them with <see cref="RaftQueueClient.ListDependenciesAsync"/>.
     /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public IReadOnlyList<T?> GetDependencyResults<T>(JsonSerializerOptions? json = null)
+    public IReadOnlyList<T?> GetDependencyResults<T>(JsonSerializerOptions? options = null)
     {
         if (Job.Dependencies.Any(job => job.ResultOmitted))
         {
@@ -66,7 +66,7 @@ public sealed class JobContext
             );
         }
 
-        return [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(json))];
+        return [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(options))];
     }
 
     /// <inheritdoc cref="JobRun.Then"/>

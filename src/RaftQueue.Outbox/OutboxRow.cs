@@ -98,8 +98,9 @@ internal sealed class OutboxRow
         reader.Read(); // throws if there is trailing content
         if (HasOwnUnique)
             return job;
-        string unique =
-            $$"""{"unique":{"key":{{JsonSerializer.Serialize(Key)}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}{{(isEmpty ? "" : ",")}}""";
+        string key = JsonSerializer.Serialize(Key);
+        double windowMs = DeduplicationWindow.TotalMilliseconds;
+        string unique = $$"""{"unique":{"key":{{key}},"until":"window","windowMs":{{windowMs}}}{{(isEmpty ? "" : ",")}}""";
         return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];
     }
 }

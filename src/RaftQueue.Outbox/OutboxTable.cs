@@ -119,10 +119,9 @@ internal sealed class OutboxTable : IAsyncDisposable
     {
         await using DbTransaction transaction = await _connection.BeginTransactionAsync().ConfigureAwait(false);
         await using DbCommand command = Command(
-            $"""
-            insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason) select job_key, queue, job, created_at, @reason from raftqueue_outbox where id = {row.Id};
-            delete from raftqueue_outbox where id = {row.Id}
-            """
+            "insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason) "
+                + $"select job_key, queue, job, created_at, @reason from raftqueue_outbox where id = {row.Id};\n"
+                + $"delete from raftqueue_outbox where id = {row.Id}"
         );
         command.Transaction = transaction;
         command.AddParameter("@reason", row.RejectionReason!);

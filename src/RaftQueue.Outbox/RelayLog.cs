@@ -42,16 +42,16 @@ internal sealed class RelayLog(ILogger logger)
     }
 
     /// <summary>Reports that a resource that the relay needs is unavailable.</summary>
-    public void Failed(string what, string why)
+    public void Failed(string what, string reason)
     {
         if (_failed.Add(what))
-            logger.LogWarning("{What} cannot be used; retrying: {Why}", what, why);
+            logger.LogWarning("{Resource} cannot be used; retrying: {Reason}", what, reason);
     }
 
     public void Recovered(string what)
     {
         if (_failed.Remove(what))
-            logger.LogInformation("{What} can be used again.", what);
+            logger.LogInformation("{Resource} can be used again.", what);
     }
 
     /// <summary>Records the lag. A high lag is logged again every minute while it keeps growing.</summary>

@@ -25,5 +25,5 @@ public static class Invariant
     /// <summary>Reports a violated invariant unconditionally, for code that must be unreachable.</summary>
     [DoesNotReturn]
     public static void Broken(string description, [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
-        throw new InvariantViolationException($"Invariant broken: {description} ({Path.GetFileName(file)}:{line})");
+        throw new InvariantViolationException($"Invariant violated: {description} ({Path.GetFileName(file)}:{line})");
 }

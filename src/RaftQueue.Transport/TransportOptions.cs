@@ -62,7 +62,7 @@ public sealed record TransportOptions
     /// Gets the callback for exceptions that indicate a bug in the transport or in a handler. By default, the exception is thrown
     /// on a thread pool thread, which terminates the process.
     /// </summary>
-    public Action<Exception> OnBug { get; init; } =
+    public Action<Exception> OnUnexpectedError { get; init; } =
         static exception =>
             ThreadPool.QueueUserWorkItem(
                 static bug => throw new InvariantViolationException("The peer network failed.", bug),

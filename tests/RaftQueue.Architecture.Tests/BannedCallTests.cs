@@ -93,7 +93,8 @@ public sealed partial class BannedCallTests
 
     [GeneratedRegex(
         @"\bDateTime(Offset)?\.(UtcNow|Now|Today)\b|\bEnvironment\.TickCount|\bStopwatch\b|\bTimeProvider\.System\b"
-            + @"|\bRandom\.Shared\b|\bnew\s+(System\.)?Random\b|\bRandomNumberGenerator\b|\bGuid\.(NewGuid|CreateVersion7)\b|\bHashCode\."
+            + @"|\bRandom\.Shared\b|\bnew\s+(System\.)?Random\b|\bRandomNumberGenerator\b"
+            + @"|\bGuid\.(NewGuid|CreateVersion7)\b|\bHashCode\."
             + @"|\bTask\.(Run|Delay|Factory)\b|\bnew\s+(System\.)?(Threading\.|Timers\.)?(Timer|PeriodicTimer|Thread)\b"
             + @"|\bThreadPool\b|\bThread\.Sleep\b|\bParallel\.|\.CancelAfter\b|\.AsParallel\b"
             + @"|\bnew\s+(System\.Threading\.)?CancellationTokenSource\(\s*[^)\s]"

@@ -4,11 +4,12 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>Checks that files and methods stay short enough to read easily.</summary>
+/// <summary>Checks that files, methods and lines stay short enough to read easily.</summary>
 public sealed class SizeTests
 {
     private const int MaxFileLines = 600;
     private const int MaxMethodLines = 70;
+    private const int MaxLineLength = 130;
     private static readonly string[] SourceDirectories = ["src", "tests", "jepsen-style-tests"];
 
     [Fact]
@@ -44,6 +45,16 @@ public sealed class SizeTests
                 .Select(found => $"{found.File}:{found.Line}: {found.Lines} lines")
         );
 
+    /// <summary>Outside src, a line may be longer if it holds a raw string literal, because those contain test data.</summary>
+    [Fact]
+    public void LinesAreShort()
+    {
+        Assert.Empty(Repository.CSharpFiles("src").SelectMany(file => LongLines(file, exemptRawStrings: false)));
+        Assert.Empty(
+            Repository.CSharpFiles("tests", "jepsen-style-tests").SelectMany(file => LongLines(file, exemptRawStrings: true))
+        );
+    }
+
     [Fact]
     public void AFileHoldsOnePublicType() =>
         Assert.Empty(
@@ -53,6 +64,20 @@ public sealed class SizeTests
                 .Where(found => found.Types.Count > 1)
                 .Select(found => $"{found.File}: {string.Join(", ", found.Types)}")
         );
+
+    private static IEnumerable<string> LongLines(string file, bool exemptRawStrings)
+    {
+        CompilationUnitSyntax root = CodeText.Parse(File.ReadAllText(file));
+        return root
+            .SyntaxTree.GetText()
+            .Lines.Where(line => line.Span.Length > MaxLineLength)
+            .Where(line => !exemptRawStrings || !root.DescendantNodes(line.Span).Any(IsRawString))
+            .Select(line => $"{Repository.Relative(file)}:{line.LineNumber + 1}: {line.Span.Length} columns");
+    }
+
+    private static bool IsRawString(SyntaxNode node) =>
+        node is LiteralExpressionSyntax or InterpolatedStringExpressionSyntax
+        && node.GetFirstToken().Text.TrimStart('$').StartsWith("\"\"\"", StringComparison.Ordinal);
 
     private static List<string> PublicTypes(string file) =>
         [

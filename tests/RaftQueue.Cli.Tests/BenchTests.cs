@@ -91,7 +91,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.Equal(1, result.Code); // no job was processed
         JsonElement report = JsonDocument.Parse(result.Output).RootElement;
         Assert.Equal(0, report.GetProperty("jobs").GetInt64());
-        Assert.True(report.GetProperty("refused").GetInt64() > 0);
+        Assert.True(report.GetProperty("rejected").GetInt64() > 0);
         // the server closes each connection after a hundred requests, which must not count as an unknown outcome
         Assert.Equal(0, report.GetProperty("unknown").GetInt64());
     }

@@ -189,7 +189,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         (await backup).Ok();
         await work.WatchAsync(client);
         Assert.Equal([file], Directory.GetFiles(scratch.Directory));
-        Assert.Contains("result: sound", (await Run.ToEndAsync("check", file)).Ok(), StringComparison.Ordinal);
+        Assert.Contains("result: ok", (await Run.ToEndAsync("check", file)).Ok(), StringComparison.Ordinal);
 
         int port = Scratch.FreePorts(2);
         string config = UsageTests.Config(scratch, "copy", port);
@@ -214,7 +214,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             await work.AssertRestoredAsync(copy);
         Run.Signal(node.Id, Run.SigTerm);
         Assert.Equal(0, await Run.ExitAsync(node));
-        Assert.Contains("result: sound", (await Run.ToEndAsync("check", scratch.Path("node"))).Ok(), StringComparison.Ordinal);
+        Assert.Contains("result: ok", (await Run.ToEndAsync("check", scratch.Path("node"))).Ok(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -324,7 +324,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task ANamedLimitAppliesAcrossQueues()
     {
         Assert.Equal(
-            "provider: 1 at once, 100/s, across all shards",
+            "provider: concurrency 1, 100/s, across all shards",
             (
                 await cluster.CommandAsync(
                     "limits",
@@ -351,7 +351,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using var client = new RaftQueueClient(cluster.Http(1));
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
-        Assert.Matches("provider +1 at once, 100/s, across all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
+        Assert.Matches("provider +concurrency 1, 100/s, across all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
         Assert.Equal(
             new HoldingLimit { Limit = "provider", Jobs = 1 },
@@ -376,7 +376,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             )
         );
         Assert.Equal(
-            "provider: 2 at once",
+            "provider: concurrency 2",
             (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok()
         );
         Assert.Equal("provider", Assert.Single(await client.GetLimitsAsync()).Name);

@@ -135,22 +135,7 @@ public sealed class FaultTests
         await cluster.InitializeAsync();
         try
         {
-            (
-                await cluster.CommandAsync(
-                    "bench",
-                    "enqueue",
-                    "--queue",
-                    "load",
-                    "--jobs",
-                    $"{Jobs}",
-                    "--batch",
-                    "500",
-                    "--payload-bytes",
-                    "1000",
-                    "--delay-over",
-                    "30d"
-                )
-            ).Ok();
+            await EnqueueDelayedJobsAsync(cluster, Jobs);
             int node = (await cluster.LeaderAsync() % 3) + 1;
             int process = cluster.ProcessOf(node);
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
@@ -158,22 +143,7 @@ public sealed class FaultTests
             long jobs = Jobs;
             await Run.UntilAsync("the node has restarted itself", async () =>
             {
-                (
-                    await cluster.CommandAsync(
-                        "bench",
-                        "enqueue",
-                        "--queue",
-                        "load",
-                        "--jobs",
-                        "2000",
-                        "--batch",
-                        "500",
-                        "--payload-bytes",
-                        "1000",
-                        "--delay-over",
-                        "30d"
-                    )
-                ).Ok();
+                await EnqueueDelayedJobsAsync(cluster, 2000);
                 jobs += 2000;
                 return HasRestartedItself(process);
             });
@@ -208,6 +178,26 @@ public sealed class FaultTests
         {
             await cluster.DisposeAsync();
         }
+    }
+
+    private static async Task EnqueueDelayedJobsAsync(LocalCluster cluster, long jobs)
+    {
+        (
+            await cluster.CommandAsync(
+                "bench",
+                "enqueue",
+                "--queue",
+                "load",
+                "--jobs",
+                $"{jobs}",
+                "--batch",
+                "500",
+                "--payload-bytes",
+                "1000",
+                "--delay-over",
+                "30d"
+            )
+        ).Ok();
     }
 
     /// <summary>A copy that is started as a backup has the identity of a node that has kept running since.</summary>
@@ -271,7 +261,7 @@ public sealed class FaultTests
     {
         try
         {
-            return File.ReadAllText($"/proc/{process}/environ").Contains("RAFTQUEUE_STARTED_AGAIN=", StringComparison.Ordinal);
+            return File.ReadAllText($"/proc/{process}/environ").Contains("RAFTQUEUE_RESTARTED=", StringComparison.Ordinal);
         }
         catch (IOException exception) when (exception.Message.Contains("No such process", StringComparison.Ordinal))
         {

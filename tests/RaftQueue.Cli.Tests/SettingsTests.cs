@@ -27,7 +27,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
                 "3"
             )
         ).Ok();
-        Assert.StartsWith("limited: 5 at once, 10/s, 1000 jobs; defaults {", all, StringComparison.Ordinal);
+        Assert.StartsWith("limited: concurrency 5, 10/s, 1000 jobs; defaults {", all, StringComparison.Ordinal);
         string other = (
             await cluster.CommandAsync(
                 "queues",
@@ -82,7 +82,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
             $"until test -e {go}; do sleep 0.05; done"
         );
         await Run.UntilAsync("a job runs", async () => await cluster.CountAsync("narrow", "leased") == 1);
-        Assert.Matches(" 1 at once +at its limit, 2 held back$", await LineAsync("narrow"));
+        Assert.Matches(" concurrency 1 +at its limit, 2 held back$", await LineAsync("narrow"));
         await File.WriteAllTextAsync(go, "");
         (await work).Ok();
     }

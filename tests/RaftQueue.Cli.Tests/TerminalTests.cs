@@ -50,7 +50,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
             (await cluster.CommandAsync("enqueue", "told", $"{i}", "--max-attempts", "1")).Ok();
         string output = await OnTerminalAsync("work told --drain -- grep 1");
         Assert.Contains("waiting for jobs in told", output, StringComparison.Ordinal);
-        Assert.Contains("1 succeeded, 1 failed, 0 handed back", output, StringComparison.Ordinal);
+        Assert.Contains("1 succeeded, 1 failed, 0 released", output, StringComparison.Ordinal);
     }
 
     [Fact]

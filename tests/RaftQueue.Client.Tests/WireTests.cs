@@ -522,7 +522,7 @@ public sealed class WireTests
                 """
                 {"clusterId":"demo","nodeId":2,"version":"0.1.0","shards":[{"id":0,"role":"follower","term":3,"leader":null,"commitIndex":7,"appliedIndex":7,
                  "lastIndex":9,"stateHash":{"index":7,"hash":"abc"},"members":[{"id":1,"http":"http://a","role":"voter","matchIndex":7,"lagMs":0,"reachable":true}],
-                 "inDoubt":true,"lacksLog":true}]}
+                 "inDoubt":true,"logIncomplete":true}]}
                 """
             )
         );
@@ -532,7 +532,7 @@ public sealed class WireTests
         Assert.Equal(new StateHash(7, "abc"), cluster.Shards[0].StateHash);
         Assert.True(cluster.Shards[0].Members[0].Reachable);
         Assert.True(cluster.Shards[0].IsStateUnconfirmed);
-        Assert.True(cluster.Shards[0].LacksLog);
+        Assert.True(cluster.Shards[0].IsLogIncomplete);
     }
 
     [Theory]

@@ -252,13 +252,13 @@ public sealed class ElectionScenarioTests
             new SplitMix64(1),
             0
         );
-        Assert.True(node.LacksLog);
+        Assert.True(node.IsLogIncomplete);
         node.Step(AppendOf(leader: 1, term: 5, Entries.Job(5, 3, 2)), 10);
         if (isInspected)
-            Assert.False(node.LacksLog);
+            Assert.False(node.IsLogIncomplete);
         node.Step(AppendOf(leader: 2, term: 6, Entries.Job(4, 3, 3)), 20);
         Assert.Equal(new Term(4), node.LastTerm);
-        Assert.False(node.LacksLog);
+        Assert.False(node.IsLogIncomplete);
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class DeadLetterTests : IDisposable
         else
             _shard.Advance(100);
 
-        JobShot letter = DeadLetterJob();
+        JobDetails letter = DeadLetterJob();
         Assert.Equal(
             ("""{"to":"bob"}""", "{headers:{trace:1 } tags:[red] type:mail }", 3),
             (letter.Payload, letter.Content, letter.Priority)
@@ -53,7 +53,7 @@ public sealed class DeadLetterTests : IDisposable
             (letter.State, letter.Reason, letter.Error, letter.Attempt, letter.MaxAttempts)
         );
         Assert.Equal(($"{id.Sequence} in q", "k", null), (letter.Origin, letter.UniqueKey, letter.StartedAt));
-        JobShot old = _shard.Replica.Snapshot(id)!;
+        JobDetails old = _shard.Replica.Snapshot(id)!;
         Assert.Equal((JobState.Cancelled, reason, $"{letter.Sequence} in dead"), (old.State, old.Reason, old.MovedTo));
         Assert.EndsWith("totals 1/0/1 settings {deadLetterQueue:dead }", _shard.Replica.Queue("q"), StringComparison.Ordinal);
         Assert.True(
@@ -67,7 +67,7 @@ public sealed class DeadLetterTests : IDisposable
     {
         Enqueue(new PlainJob { ExpireAfterMs = 5 });
         _shard.Advance(5);
-        JobShot letter = DeadLetterJob();
+        JobDetails letter = DeadLetterJob();
         Assert.Equal((JobState.Ready, JobReason.Expired, null), (letter.State, letter.Reason, letter.Error));
     }
 
@@ -313,7 +313,7 @@ public sealed class DeadLetterTests : IDisposable
     private void FailNextJob() => _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), "boom"));
 
     /// <summary>Returns the only job in the dead letter queue.</summary>
-    private JobShot DeadLetterJob()
+    private JobDetails DeadLetterJob()
     {
         for (long slot = 1; slot < 10; slot++)
         {

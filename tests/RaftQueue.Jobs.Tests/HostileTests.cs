@@ -17,7 +17,29 @@ public sealed class HostileTests
         using var shard = new Shard();
         JobId id = shard.Enqueue("q", new PlainJob { Key = "k", Tags = ["t"] })[0];
         List<LeaseToken> tokens = shard.Lease("q", 1, 1_000_000);
-        (CommandType Type, byte[] Body)[] good =
+        (CommandType Type, byte[] Body)[] good = [.. ValidJobCommands(id, tokens), .. ValidQueueAndScheduleCommands()];
+        foreach ((CommandType type, byte[] body) in good)
+        {
+            for (int length = 0; length < body.Length; length++)
+                Assert.StartsWith("InvalidCommand", shard.Run(type, body[..length]), StringComparison.Ordinal);
+        }
+
+        Assert.Contains("State = Leased", shard.Text(id), StringComparison.Ordinal);
+        var random = new SplitMix64(Seed);
+        for (int i = 0; i < 20_000; i++)
+        {
+            (CommandType type, byte[] body) = good[random.NextBelow(good.Length)];
+            byte[] changed = [.. body];
+            for (long flips = 1 + random.NextBelow(3); flips > 0; flips--)
+                changed[random.NextBelow(changed.Length)] = (byte)random.NextUInt64();
+            shard.Now += 1;
+            shard.Replica.Apply(
+                Entries.Build(shard.Store.AppliedIndex.Next.Value, shard.Now, [new Command(type, Incarnation.None, 0, changed)])
+            );
+        }
+    }
+
+    private static (CommandType Type, byte[] Body)[] ValidJobCommands(JobId id, List<LeaseToken> tokens) =>
         [
             (CommandType.Settings, Bodies.Settings(new ReplicatedSettings())),
             (
@@ -64,6 +86,10 @@ public sealed class HostileTests
             (CommandType.DeadLetter, Bodies.DeadLetter("r", new PlainJob { Tags = ["a"] }, (6, 1))),
             (CommandType.Delivered, Bodies.Delivered(id, new JobId(1, new ShardId(1), 1))),
             (CommandType.PauseDelivery, DeliveryPauseTests.Pause(holder: 1, durationMs: 0)),
+        ];
+
+    private static (CommandType Type, byte[] Body)[] ValidQueueAndScheduleCommands() =>
+        [
             (CommandType.Purge, Bodies.Operation("q", (3, 1))),
             (CommandType.Redrive, Bodies.Operation("q")),
             (
@@ -91,26 +117,6 @@ public sealed class HostileTests
                 Bodies.PutQueue("q", false, new SettingsPatch { KeepFinished = (true, 5), Defaults = [("priority", 3)] }.Write)
             ),
         ];
-        foreach ((CommandType type, byte[] body) in good)
-        {
-            for (int length = 0; length < body.Length; length++)
-                Assert.StartsWith("InvalidCommand", shard.Run(type, body[..length]), StringComparison.Ordinal);
-        }
-
-        Assert.Contains("State = Leased", shard.Text(id), StringComparison.Ordinal);
-        var random = new SplitMix64(Seed);
-        for (int i = 0; i < 20_000; i++)
-        {
-            (CommandType type, byte[] body) = good[random.NextBelow(good.Length)];
-            byte[] changed = [.. body];
-            for (long flips = 1 + random.NextBelow(3); flips > 0; flips--)
-                changed[random.NextBelow(changed.Length)] = (byte)random.NextUInt64();
-            shard.Now += 1;
-            shard.Replica.Apply(
-                Entries.Build(shard.Store.AppliedIndex.Next.Value, shard.Now, [new Command(type, Incarnation.None, 0, changed)])
-            );
-        }
-    }
 
     [Fact]
     public void UnknownCommandsAreInvalidAndConsensusCommandsChangeNothing()

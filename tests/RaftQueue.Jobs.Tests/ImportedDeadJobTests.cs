@@ -45,7 +45,7 @@ public sealed class ImportedDeadJobTests : IDisposable
 
     private (JobState State, string? Error, long Attempt) StatusOf(JobId id)
     {
-        JobShot snapshot = _shard.Replica.Snapshot(id)!;
+        JobDetails snapshot = _shard.Replica.Snapshot(id)!;
         return (snapshot.State, snapshot.Error, snapshot.Attempt);
     }
 }

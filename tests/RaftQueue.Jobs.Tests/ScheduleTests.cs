@@ -225,7 +225,7 @@ public sealed class ScheduleTests : IDisposable
     {
         foreach (JobId id in _shard.Replica.Output.Created!)
         {
-            JobShot job = _shard.Replica.Snapshot(id)!;
+            JobDetails job = _shard.Replica.Snapshot(id)!;
             Assert.Equal("s", job.Schedule);
             _fired.Add((job.ScheduledFor, job.CreatedAt));
         }

@@ -201,23 +201,23 @@ public sealed class CheckpointInstallTests
         using CheckpointInstaller installer = receiver.File.BeginInstall(verifyOwn: false);
         installer.SetTarget(reader.Info, reader.RootHash, reader.Pages - 1);
         CheckpointTransfer.FetchAll(reader, installer);
-        Assert.Equal(CheckpointOutcome.Damaged, installer.Outcome);
+        Assert.Equal(CheckpointOutcome.Corrupt, installer.Outcome);
         Assert.False(installer.HasAll);
 
         installer.SetTarget(reader.Info, reader.RootHash, reader.Pages + 1);
         CheckpointTransfer.FetchAll(reader, installer);
-        Assert.Equal(CheckpointOutcome.Damaged, installer.Assemble());
+        Assert.Equal(CheckpointOutcome.Corrupt, installer.Assemble());
         installer.Dispose();
 
         using CheckpointInstaller again = receiver.File.BeginInstall(verifyOwn: false);
         again.SetTarget(reader.Info, 0, reader.Pages);
-        Assert.Equal(CheckpointOutcome.Damaged, again.Outcome);
+        Assert.Equal(CheckpointOutcome.Corrupt, again.Outcome);
 
         // An invalid table that has page 0 but no page 1.
         byte[] leaf = new byte[PageName.NodeBytes];
         leaf[0] = 1;
         SetTargetWithLeaf(again, reader.Info, leaf, 1);
-        Assert.Equal(CheckpointOutcome.Damaged, again.Outcome);
+        Assert.Equal(CheckpointOutcome.Corrupt, again.Outcome);
         SetTargetWithLeaf(again, reader.Info, new byte[PageName.NodeBytes], 1, isAccepted: false);
         again.SetTargetFrom(reader);
         CheckpointTransfer.FetchAll(reader, again);

@@ -93,10 +93,10 @@ public sealed class BackupTests
             cluster.Enqueue(cluster[2], "a", "1");
             LogIndex index = cluster.Await(cluster[2].Node!.RequestCheckpointAsync(default), "a checkpoint is requested").Index;
             Assert.False(
-                cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "an answer")
+                cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index.Next)), "a response")
             );
             cluster.RunUntil(
-                () => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "an answer"),
+                () => cluster.Await(new ValueTask<bool>(cluster[2].Node!.IsCheckpointedAsync(default, index)), "a response"),
                 "all nodes have written the checkpoint"
             );
             Assert.All(cluster.Nodes.Where(node => node.IsRunning), node =>

@@ -248,5 +248,5 @@ public sealed class ClusterChangeTests
         ClusterChange change,
         int shard
     ) =>
-        cluster.Await(new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "an answer");
+        cluster.Await(new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "a response");
 }

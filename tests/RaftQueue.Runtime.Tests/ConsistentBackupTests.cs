@@ -104,7 +104,7 @@ public sealed class ConsistentBackupTests
         cluster.Await(cluster[2].Node!.RequestCheckpointAsync(default), "a checkpoint");
         using var backup = new MemoryStream();
         var written = new ValueTask<NotAppliedReason>(Start(cluster[2], backup));
-        Assert.Equal(NotAppliedReason.CannotAnswer, cluster.Await(written, "the backup fails", 60_000));
+        Assert.Equal(NotAppliedReason.CannotRespond, cluster.Await(written, "the backup fails", 60_000));
         Assert.Equal(0, backup.Length);
         cluster.RunUntil(() => PausedShards(cluster) == 0, "delivery resumes", ms: 1_000);
     }

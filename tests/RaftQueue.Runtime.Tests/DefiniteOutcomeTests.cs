@@ -56,7 +56,7 @@ public sealed class DefiniteOutcomeTests
         Decide(node, unknown, CommandOutcome.Unknown(new ShardId(0)));
         if (unknownFirst)
             Decide(node, refused, refusal);
-        Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "an answer").Kind);
+        Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "a response").Kind);
     }
 
     private static void Decide(SimulatedNode node, PendingRequest request, CommandOutcome outcome)

@@ -89,11 +89,11 @@ public sealed class DiscardedLogTests
         cluster.Start(victim);
         cluster.RunFor(5_000);
         Assert.DoesNotContain(new[] { victim, other }, node => Raft(node).Role == Role.Leader);
-        Assert.True(victim.Node!.Status().Shards[0].LacksLog);
+        Assert.True(victim.Node!.Status().Shards[0].IsLogIncomplete);
         cluster.Start(leader);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 30_000);
         cluster.AwaitSameState();
-        cluster.RunUntil(() => !victim.Node!.Status().Shards[0].LacksLog, "the node reports that its log is complete again");
+        cluster.RunUntil(() => !victim.Node!.Status().Shards[0].IsLogIncomplete, "the node reports that its log is complete again");
         Assert.Equal(285, victim.Node!.Parts.Applies[0].Store.JobCount);
     }
 
@@ -226,24 +226,7 @@ public sealed class DiscardedLogTests
             var stored = new LogDurabilityChecker();
             stored.OnStored(Shard, victim.Node!.Parts.Shared.Incarnation, Wal(victim).DurableIndex(Shard).Value);
             Corrupt(cluster, victim);
-            bool crashed = false;
-            cluster.NodeFailed = (node, exception) =>
-            {
-                if (!IsPlanned(exception))
-                    return false;
-                crashed = true;
-                cluster.Crash(node, mode);
-                return true;
-            };
-            victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
-            StartUnlessItDies(cluster, victim, mode, ref crashed);
-            cluster.RunUntil(
-                () => crashed || (victim.Node!.IsReady && Raft(victim).CanVote),
-                "the node has crashed or fully recovered",
-                20_000
-            );
-            victim.Disk.CrashAtOperation = null;
-            if (!crashed)
+            if (!CrashesDuringRecovery(cluster, victim, mode, at))
                 break;
             crashes++;
             cluster.Crash(leader, mode);
@@ -273,6 +256,29 @@ public sealed class DiscardedLogTests
 
         Assert.InRange(crashes, 15, 44);
         Assert.True(crashes - recovered >= 6, $"{recovered} of {crashes} crashes happened after the node had fully recovered");
+    }
+
+    /// <summary>Starts the node with a crash scheduled at a disk operation. Returns false if it recovers first.</summary>
+    private static bool CrashesDuringRecovery(SimulatedCluster cluster, SimulatedNode victim, CrashMode mode, int at)
+    {
+        bool crashed = false;
+        cluster.NodeFailed = (node, exception) =>
+        {
+            if (!IsPlanned(exception))
+                return false;
+            crashed = true;
+            cluster.Crash(node, mode);
+            return true;
+        };
+        victim.Disk.CrashAtOperation = victim.Disk.Operations + 1 + at;
+        StartUnlessItDies(cluster, victim, mode, ref crashed);
+        cluster.RunUntil(
+            () => crashed || (victim.Node!.IsReady && Raft(victim).CanVote),
+            "the node has crashed or fully recovered",
+            20_000
+        );
+        victim.Disk.CrashAtOperation = null;
+        return crashed;
     }
 
     private static void StartUnlessItDies(SimulatedCluster cluster, SimulatedNode node, CrashMode mode, ref bool died)

@@ -231,7 +231,7 @@ public sealed class FullQueueTests
     private long CommandsSent() =>
         _cluster.Nodes.Sum(node => (long)(node.Node!.Parts.Shared.LastRequestNumber - node.Node.Parts.Shared.FirstNumber));
 
-    private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "an answer");
+    private CommandOutcome Await(Task<CommandOutcome> call) => _cluster.Await(new ValueTask<CommandOutcome>(call), "a response");
 
     private static Task<CommandOutcome> Enqueue(
         SimulatedNode at,

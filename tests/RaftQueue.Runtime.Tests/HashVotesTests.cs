@@ -20,17 +20,17 @@ public sealed class HashVotesTests
     [InlineData(3, "a..", "Open")]
     [InlineData(3, "aa.", "Agreed")]
     [InlineData(3, "aab", "Agreed")]
-    [InlineData(3, "ab.", "Doubted")]
+    [InlineData(3, "ab.", "Disputed")]
     [InlineData(3, "abb", "Outvoted")]
-    [InlineData(3, "abc", "NobodyAgrees")]
+    [InlineData(3, "abc", "NoMajority")]
     [InlineData(5, "aa...", "Open")]
     [InlineData(5, "aaa..", "Agreed")]
     [InlineData(5, "aaabb", "Agreed")]
-    [InlineData(5, "ab...", "Doubted")]
-    [InlineData(5, "abbc.", "Doubted")]
+    [InlineData(5, "ab...", "Disputed")]
+    [InlineData(5, "abbc.", "Disputed")]
     [InlineData(5, "abbb.", "Outvoted")]
     [InlineData(5, "aabbb", "Outvoted")]
-    [InlineData(5, "aabbc", "NobodyAgrees")]
+    [InlineData(5, "aabbc", "NoMajority")]
     [InlineData(1, "a", "Agreed")]
     public void MajoritiesDecide(int voters, string reported, string expected)
     {
@@ -50,9 +50,9 @@ public sealed class HashVotesTests
         var votes = new HashVotes();
         votes.Add(new NodeId(2), 'b');
         MemberInfo[] others = Five[1..4];
-        Assert.Equal(HashVerdict.Doubted, votes.Evaluate(new NodeId(1), 'a', others));
+        Assert.Equal(HashVerdict.Disputed, votes.Evaluate(new NodeId(1), 'a', others));
         votes.Add(new NodeId(3), 'c');
-        Assert.Equal(HashVerdict.Doubted, votes.Evaluate(new NodeId(1), 'a', others));
+        Assert.Equal(HashVerdict.Disputed, votes.Evaluate(new NodeId(1), 'a', others));
         votes.Add(new NodeId(4), 'b');
         Assert.Equal(HashVerdict.Outvoted, votes.Evaluate(new NodeId(1), 'a', others));
     }
@@ -63,7 +63,7 @@ public sealed class HashVotesTests
         var roots = new CheckpointRoots();
         roots.Add(new LogIndex(10), 1);
         roots.AddReported(new NodeId(2), new LogIndex(10), 2);
-        Assert.Equal((HashVerdict.Doubted, new LogIndex(10), 1UL), roots.Compare(new NodeId(1), Five[..3]));
+        Assert.Equal((HashVerdict.Disputed, new LogIndex(10), 1UL), roots.Compare(new NodeId(1), Five[..3]));
         roots.Add(new LogIndex(20), 3);
         roots.AddReported(new NodeId(3), new LogIndex(20), 3);
         Assert.Equal(HashVerdict.Open, roots.Compare(new NodeId(1), Five[..3]).Verdict);
@@ -74,7 +74,7 @@ public sealed class HashVotesTests
         roots.AddReported(new NodeId(3), new LogIndex(30), 5);
         Assert.Equal((HashVerdict.Outvoted, new LogIndex(30), 4UL), roots.Compare(new NodeId(1), Five[..3]));
         roots.KeepOnly(Five[..2]);
-        Assert.Equal(HashVerdict.Doubted, roots.Compare(new NodeId(1), Five[..3]).Verdict);
+        Assert.Equal(HashVerdict.Disputed, roots.Compare(new NodeId(1), Five[..3]).Verdict);
     }
 
     [Fact]

@@ -115,7 +115,7 @@ public sealed class LongPollTests
         cluster.Network.Heal();
         Assert.Equal(
             "1",
-            Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(request), "an answer"))).Payload
+            Assert.Single(TestCommands.Grants(cluster.Await(new ValueTask<CommandOutcome>(request), "a response"))).Payload
         );
     }
 
@@ -353,7 +353,7 @@ public sealed class LongPollTests
             cluster.Crash(other, CrashMode.ProcessDeath);
         Task stopped = leader.Node!.StopAsync(TimeSpan.FromSeconds(30));
         cluster.RunUntil(() => waiting.IsCompleted, "the wait ends", 3_000);
-        Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "an answer").Kind);
+        Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "a response").Kind);
         cluster.RunUntil(() => stopped.IsCompleted, "the node has stopped", 3_000);
     }
 

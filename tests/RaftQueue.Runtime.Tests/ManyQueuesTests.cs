@@ -22,7 +22,7 @@ public sealed class ManyQueuesTests
         int refused = waiting.Count(task => task.IsCompleted);
         Assert.InRange(refused, 10, 18);
         Assert.All(waiting.Where(task => task.IsCompleted), task =>
-            Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(new ValueTask<CommandOutcome>(task), "an answer").Reason)
+            Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(new ValueTask<CommandOutcome>(task), "a response").Reason)
         );
 
         Task<CommandOutcome> other = Wait(follower, ["work"]);

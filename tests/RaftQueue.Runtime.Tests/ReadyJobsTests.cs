@@ -130,14 +130,14 @@ public sealed class ReadyJobsTests
             Task<CommandOutcome> competing = Lease(leader, [first[1]], maxJobs: 1, waitMs: 90);
             cluster.RunFor(20);
             cluster.Enqueue(leader, first[0], "1");
-            CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "an answer");
+            CommandOutcome outcome = cluster.Await(new ValueTask<CommandOutcome>(lease), "a response");
             Assert.False(
                 outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty },
                 "the response must not be empty while a job is ready"
             );
             if (outcome.Kind == OutcomeKind.NotApplied)
                 refused++;
-            cluster.Await(new ValueTask<CommandOutcome>(competing), "an answer");
+            cluster.Await(new ValueTask<CommandOutcome>(competing), "a response");
             if (outcome.Kind == OutcomeKind.NotApplied)
                 Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
         }

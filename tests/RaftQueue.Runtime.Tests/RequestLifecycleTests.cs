@@ -198,7 +198,7 @@ public sealed class RequestLifecycleTests
             Task<CommandOutcome> enqueued = cluster.EnqueueAsync(follower, "work", $"{i}").AsTask();
             cluster.RunFor(2_850 + (5 * i));
             cluster.Network.Heal();
-            cluster.RunUntil(() => enqueued.IsCompleted, "an answer");
+            cluster.RunUntil(() => enqueued.IsCompleted, "a response");
             if (cluster.Await(new ValueTask<CommandOutcome>(enqueued), "it").Kind == OutcomeKind.NotApplied)
                 refused.Add($"{i}");
             cluster.RunFor(500);

@@ -78,7 +78,8 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
     {
         const string Queue = "/000000000000/form";
         Reply sent = await _http.FormAsync(
-            "Action=SendMessageBatch&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=one&SendMessageBatchRequestEntry.2.Id=b"
+            "Action=SendMessageBatch&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=one"
+                + "&SendMessageBatchRequestEntry.2.Id=b"
                 + "&SendMessageBatchRequestEntry.3.Id=c&SendMessageBatchRequestEntry.3.MessageBody=two",
             Queue
         );
@@ -91,12 +92,16 @@ public sealed class BatchTests(TestNode node) : IClassFixture<TestNode>
                 .Select(one => one.Value),
         ];
         Reply changed = await _http.FormAsync(
-            $"Action=ChangeMessageVisibilityBatch&ChangeMessageVisibilityBatchRequestEntry.1.Id=x&ChangeMessageVisibilityBatchRequestEntry.1.ReceiptHandle={handles[0]}&ChangeMessageVisibilityBatchRequestEntry.1.VisibilityTimeout=9",
+            "Action=ChangeMessageVisibilityBatch&ChangeMessageVisibilityBatchRequestEntry.1.Id=x"
+                + $"&ChangeMessageVisibilityBatchRequestEntry.1.ReceiptHandle={handles[0]}"
+                + "&ChangeMessageVisibilityBatchRequestEntry.1.VisibilityTimeout=9",
             Queue
         );
         Assert.Equal(["x"], changed.Elements("ChangeMessageVisibilityBatchResultEntry").Select(Id));
         Reply deleted = await _http.FormAsync(
-            $"Action=DeleteMessageBatch&DeleteMessageBatchRequestEntry.1.Id=x&DeleteMessageBatchRequestEntry.1.ReceiptHandle={handles[0]}&DeleteMessageBatchRequestEntry.2.Id=y&DeleteMessageBatchRequestEntry.2.ReceiptHandle={handles[1]}",
+            "Action=DeleteMessageBatch&DeleteMessageBatchRequestEntry.1.Id=x"
+                + $"&DeleteMessageBatchRequestEntry.1.ReceiptHandle={handles[0]}"
+                + $"&DeleteMessageBatchRequestEntry.2.Id=y&DeleteMessageBatchRequestEntry.2.ReceiptHandle={handles[1]}",
             Queue
         );
         Assert.Equal(["x", "y"], deleted.Elements("DeleteMessageBatchResultEntry").Select(Id));

@@ -17,7 +17,8 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
         );
         Assert.Equal((200, _http.AddressOf("way")), (created.Status, created.Xml("QueueUrl")));
         Reply sent = await _http.FormAsync(
-            $"Action=SendMessage&QueueUrl={Uri.EscapeDataString(_http.AddressOf("way"))}&MessageBody=a+b%0D%0A%3Cc%3E%C3%BC&DelaySeconds=0"
+            $"Action=SendMessage&QueueUrl={Uri.EscapeDataString(_http.AddressOf("way"))}"
+                + "&MessageBody=a+b%0D%0A%3Cc%3E%C3%BC&DelaySeconds=0"
                 + "&MessageAttribute.2.Name=n&MessageAttribute.2.Value.DataType=Number&MessageAttribute.2.Value.StringValue=7"
                 + "&MessageAttribute.1.Name=s&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Value.StringValue=x%26y"
         );
@@ -25,7 +26,8 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
 
         // Celery identifies the queue only by posting to the queue's URL.
         Reply received = await _http.FormAsync(
-            "Action=ReceiveMessage&MaxNumberOfMessages=10&WaitTimeSeconds=10&AttributeName.1=ApproximateReceiveCount&MessageAttributeName.1=All",
+            "Action=ReceiveMessage&MaxNumberOfMessages=10&WaitTimeSeconds=10"
+                + "&AttributeName.1=ApproximateReceiveCount&MessageAttributeName.1=All",
             "/000000000000/way"
         );
         Assert.Equal(

@@ -107,7 +107,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     {
         string arn = (await AttributesAsync("mail:dead"))["QueueArn"]!.GetValue<string>();
         await _http.FormAsync(
-            $"Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy&Attribute.1.Value=%7B%22deadLetterTargetArn%22:%22{arn}%22,%22maxReceiveCount%22:3%7D",
+            "Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy"
+                + $"&Attribute.1.Value=%7B%22deadLetterTargetArn%22:%22{arn}%22,%22maxReceiveCount%22:3%7D",
             "/000000000000/mail"
         );
         Assert.Equal(

@@ -206,7 +206,7 @@ public sealed class TcpPeerNetworkTests
             {
                 Self = new NodeId(2),
                 ListenAddress = "127.0.0.1:0",
-                OnBug = bugs.Add,
+                OnUnexpectedError = bugs.Add,
             }
         );
         one.Network.UpdatePeers([new PeerAddress(new NodeId(2), two.LocalEndPoint.ToString())]);

@@ -28,7 +28,7 @@ internal sealed class TestNode : IAsyncDisposable
                 {
                     Self = Id,
                     ListenAddress = $"127.0.0.1:{port}",
-                    OnBug = _bugs.Enqueue,
+                    OnUnexpectedError = _bugs.Enqueue,
                     ConnectTimeoutMs = TimeoutMs,
                     HandshakeTimeoutMs = TimeoutMs,
                     PingTimeoutMs = TimeoutMs,

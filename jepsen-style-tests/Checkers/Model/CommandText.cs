@@ -72,13 +72,7 @@ internal static class CommandText
             case CommandType.PutSchedule:
                 return PutSchedule(model, frame.Body);
             case CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule:
-                Require.Readable(ScheduleCommand.TryRead(frame.Body, out ScheduleCommand schedule));
-                string name = Text(schedule.Name);
-                if (type == CommandType.DeleteSchedule)
-                    return model.DeleteSchedule(name);
-                return type == CommandType.RunSchedule
-                    ? model.RunSchedule(name, KeyOf(schedule.Envelope))
-                    : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
+                return OnSchedule(model, type, frame.Body);
             case CommandType.DeadLetter
             or CommandType.MovedJob
             or CommandType.FollowUps
@@ -97,6 +91,17 @@ internal static class CommandText
             default:
                 return OnTokens(model, type, frame.Body);
         }
+    }
+
+    private static string OnSchedule(JobModel model, CommandType type, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(ScheduleCommand.TryRead(body, out ScheduleCommand schedule));
+        string name = Text(schedule.Name);
+        if (type == CommandType.DeleteSchedule)
+            return model.DeleteSchedule(name);
+        return type == CommandType.RunSchedule
+            ? model.RunSchedule(name, KeyOf(schedule.Envelope))
+            : model.Pause(name, type == CommandType.PauseSchedule, KeyOf(schedule.Envelope));
     }
 
     /// <summary>Applies a message that the leader of another shard delivered.</summary>

@@ -33,8 +33,9 @@ public sealed partial class JobModel
             return Head(ResultCode.StateFull);
 
         Coverage.Add(
-            $"change of "
-                + $"{(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}{job.State}{(isTimed ? " and its time" : "")}"
+            "change of "
+                + $"{(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}"
+                + $"{job.State}{(isTimed ? " and its time" : "")}"
         );
         job.Version++;
         if (fields.HasFlag(ChangedFields.Payload))

@@ -329,7 +329,7 @@ public sealed partial class JobModel
         if (holder.Attempt == 0)
             LeaveGroup(holder);
         if (holder.EndedBy == Expiry)
-            Coverage.Add("replaced after its lease ran out");
+            Coverage.Add("replaced after its lease expired");
         InvalidateExpiredToken(holder);
         holder.Payload = spec.Payload;
         holder.PayloadKind = spec.PayloadKind;

@@ -47,7 +47,7 @@ public sealed partial class JobModel
             DependencyLost(job);
         _finishedIn = job.Queue;
         TrimAfterFinish();
-        Coverage.Add(movedTo is null ? "dead letters refused in another shard" : "dead letters in another shard");
+        Coverage.Add(movedTo is null ? "dead letters rejected by another shard" : "dead letters in another shard");
         return Head(ResultCode.Ok);
     }
 
@@ -80,7 +80,7 @@ public sealed partial class JobModel
         string? reference = Deliver(ModelDeadLetter.Of(job));
         if (reference is not null)
             RetainAs(job, JobState.Cancelled, job.RemoveAt, reference);
-        Coverage.Add(reference is not null ? "dead letters" : "dead letters refused");
+        Coverage.Add(reference is not null ? "dead letters" : "dead letters rejected");
     }
 
     /// <summary>Enqueues a dead letter and returns a reference to the new job, or null if there is no capacity for it.</summary>

@@ -56,7 +56,7 @@ public sealed partial class JobModel
 
         if (key is { } given)
             Received.Add((given.Key, Now));
-        Coverage.Add("jobs that others of another shard depend on", jobs.Count);
+        Coverage.Add("jobs with dependents in another shard", jobs.Count);
         return Accept(key, "");
     }
 
@@ -173,9 +173,9 @@ public sealed partial class JobModel
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;
         Coverage.Add(
-            end is not null ? "jobs that died at once of what they depend on"
-            : job.AwaitsDependencies ? "jobs that wait for others"
-            : "jobs that depend on finished ones"
+            end is not null ? "jobs that ended at enqueue because a dependency had failed"
+            : job.AwaitsDependencies ? "jobs blocked by dependencies"
+            : "jobs whose dependencies had already finished"
         );
         return end;
     }

@@ -109,13 +109,13 @@ public sealed partial class JobModel
             Coverage.Add(
                 MakeReadyAgain(job) == ResultCode.Ok
                     ? "jobs that were retried with their dependency"
-                    : "jobs that could not follow their dependency"
+                    : "jobs that could not be retried with their dependency"
             );
         }
         else if (end is { } state)
         {
             Finish(job, state, JobReason.Dependency);
-            Coverage.Add("jobs that died of what they waited for");
+            Coverage.Add("jobs that ended because a dependency failed");
         }
         else if (job.Unmet.Count == 0)
         {
@@ -126,7 +126,7 @@ public sealed partial class JobModel
             job.WaitedUntil = Now;
             WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
             OnJobChanged(job);
-            Coverage.Add("jobs that had waited for others");
+            Coverage.Add("jobs unblocked by their dependencies");
         }
     }
 

@@ -33,7 +33,7 @@ public sealed partial class JobModel
         TrimAfterFinish(); // a new job may have died immediately
         if (key is { } given)
             Received.Add((given.Key, Now));
-        Coverage.Add("jobs follow one of another shard");
+        Coverage.Add("follow-ups from another shard");
         return Accept(key, "");
     }
 
@@ -92,7 +92,7 @@ public sealed partial class JobModel
         )
             Send(new ShardId(shard));
 
-        Coverage.Add("jobs follow");
+        Coverage.Add("follow-ups");
         return $" then {string.Join(',', numbers)}";
     }
 

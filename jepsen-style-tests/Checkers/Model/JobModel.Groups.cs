@@ -89,7 +89,7 @@ public sealed partial class JobModel
         next.Version++;
         AppendToReady(next);
         OnJobChanged(next);
-        Coverage.Add("jobs that waited for others of their group");
+        Coverage.Add("jobs unblocked by their group");
         return true;
     }
 

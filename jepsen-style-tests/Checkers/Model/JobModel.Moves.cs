@@ -21,7 +21,7 @@ public sealed partial class JobModel
         string reference = InsertMoved(move);
         if (key is { } given)
             Received.Add((given.Key, Now));
-        Coverage.Add("moved jobs of another shard");
+        Coverage.Add("jobs moved from another shard");
         return Accept(key, Rows([reference]));
     }
 

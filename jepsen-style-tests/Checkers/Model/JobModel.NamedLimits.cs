@@ -64,7 +64,7 @@ public sealed partial class JobModel
         long turn = job.WasRequeued ? (long)job.Sequence : ++job.Queue.LastLimited;
         job.LimitedEntry = (WaitListNumber(job.Limits), -job.Priority, !job.WasRequeued, turn, job.Sequence);
         job.Queue.Limited.Add(job.LimitedEntry.Value);
-        Coverage.Add(Limits.HavePermits(job) ? "jobs whose limits had room" : "jobs that a limit held back");
+        Coverage.Add(Limits.HavePermits(job) ? "jobs whose limits had free permits" : "jobs that a limit held back");
     }
 
     private void LeaveLimited(ModelJob job)

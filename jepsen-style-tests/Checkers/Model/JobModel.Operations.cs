@@ -105,9 +105,9 @@ public sealed partial class JobModel
             return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
         if (!job.State.IsFinished())
             return Head(ResultCode.WrongState);
-        string label = $"retry by hand of {job.State}";
+        string label = $"manual retry of {job.State}";
         ResultCode code = MakeReadyAgain(job);
-        Coverage.Add(code == ResultCode.Ok ? label : $"{label}, refused");
+        Coverage.Add(code == ResultCode.Ok ? label : $"{label}, rejected");
         return code == ResultCode.Ok ? Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()])) : Head(code);
     }
 
@@ -131,7 +131,7 @@ public sealed partial class JobModel
         foreach (ModelQueue queue in _queues.Values.Where(IsGone).ToList())
         {
             _queues.Remove(queue.Name);
-            Coverage.Add("queues that went with their last one");
+            Coverage.Add("queues removed with their last job");
         }
     }
 
@@ -229,7 +229,7 @@ public sealed partial class JobModel
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;
         if (job.AwaitsDependencies)
-            Coverage.Add("jobs that wait for others once more");
+            Coverage.Add("jobs blocked by dependencies again");
         WaitUntil(job, runAt, retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);

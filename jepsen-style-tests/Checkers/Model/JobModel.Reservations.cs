@@ -98,7 +98,7 @@ public sealed partial class JobModel
         Withdraw(queue);
         foreach (ModelJob job in _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased && !job.IsRemoved))
         {
-            Coverage.Add("leases whose queue got other limits");
+            Coverage.Add("leases whose queue's limits changed");
             Limits.Release([.. job.Limits.Union(before)]);
             Limits.Take(job.AllLimits, starts: false);
         }

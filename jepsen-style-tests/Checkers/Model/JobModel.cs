@@ -42,7 +42,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private readonly Dictionary<ulong, ModelJob> _jobs = [];
     private readonly Dictionary<(ModelQueue Queue, string Key), ModelJob> _holders = [];
     private readonly SortedSet<(long Time, int Kind, ulong Sequence, Int128 Key)> _timers = [];
-    private readonly Dictionary<ulong, JobShot> _finishedSnapshots = [];
+    private readonly Dictionary<ulong, JobDetails> _finishedSnapshots = [];
     private ulong _sequence;
     private ulong _fence;
     private readonly List<ModelQueue> _everyQueue = [];
@@ -103,10 +103,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// A reader that waits for the job to finish gets this snapshot if the job is removed before the response is sent, by this
     /// entry or by a later one that the node applies in the same batch.
     /// </remarks>
-    public JobShot? SnapshotAtFinish(ulong sequence) =>
+    public JobDetails? SnapshotAtFinish(ulong sequence) =>
         _finishedSnapshots.GetValueOrDefault(sequence) ?? (Find(sequence) is { } job ? JustFinished(job) : null);
 
-    private JobShot? JustFinished(ModelJob job) =>
+    private JobDetails? JustFinished(ModelJob job) =>
         job.State.IsFinished() && job.FinishedIn == Index
             ? job.SnapshotAtEnd ?? job.Snapshot(withPayload: true) with { Dependents = job.DependentsAtEnd }
             : null;

@@ -109,7 +109,7 @@ public sealed class ModelJob
     /// For a job with dependencies, a snapshot taken when it last finished, because their states can change later in the same
     /// entry.
     /// </summary>
-    public JobShot? SnapshotAtEnd { get; set; }
+    public JobDetails? SnapshotAtEnd { get; set; }
 
     private const int MaxShownDependents = 100;
 
@@ -232,7 +232,7 @@ public sealed class ModelJob
 
     public ModelJob() => ListNode = new LinkedListNode<ModelJob>(this);
 
-    public JobShot Snapshot(bool withPayload) =>
+    public JobDetails Snapshot(bool withPayload) =>
         new()
         {
             Sequence = Sequence,
@@ -278,9 +278,9 @@ public sealed class ModelJob
     /// <summary>
     /// Returns the job as it appears in the response to a command that changed it, without a large payload or result.
     /// </summary>
-    public JobShot SnapshotForResponse(bool withPayload)
+    public JobDetails SnapshotForResponse(bool withPayload)
     {
-        JobShot snapshot = Snapshot(withPayload);
+        JobDetails snapshot = Snapshot(withPayload);
         return snapshot with
         {
             Payload = snapshot.Payload is { } payload && !ViewText.IsLong(payload) ? payload : null,

@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 public static class ResponseSummary
 {
-    private const string JobPrefix = "JobShot { ";
+    private const string JobPrefix = "JobDetails { ";
     private const string JobSuffix = " }";
     private const string FieldSeparator = ", ";
     private const int MaxLines = 3;
@@ -29,7 +29,7 @@ public static class ResponseSummary
     /// Returns the parts in which two responses differ, as one line per response: the differing rows and, for a job that is in
     /// both, only the differing fields.
     /// </summary>
-    public static (string Told, string Expected) Difference(string actual, string expected)
+    public static (string Actual, string Expected) Difference(string actual, string expected)
     {
         ArgumentNullException.ThrowIfNull(actual);
         ArgumentNullException.ThrowIfNull(expected);
@@ -105,7 +105,7 @@ public static class ResponseSummary
     private static string Joined(List<string> rows, string text)
     {
         if (rows.Count == 0)
-            return text.Length == 0 ? "nothing" : "nothing more";
+            return text.Length == 0 ? "nothing" : "no more rows";
         string more = rows.Count > MaxLines ? $" and {rows.Count - MaxLines} more rows" : "";
         return string.Join(" / ", rows.Take(MaxLines)) + more;
     }

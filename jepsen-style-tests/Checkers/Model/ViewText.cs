@@ -11,27 +11,11 @@ public static class ViewText
 {
     private const string TruncationMarker = " and so on, ";
 
-    public static JobShot Of(scoped in JobView view)
+    public static JobDetails Of(scoped in JobView view)
     {
-        var attempts = new List<string>();
-        MessagePackReader reader = view.Attempts;
-        for (int i = 0; i < view.AttemptCount; i++)
-        {
-            Require.Readable(AttemptView.TryRead(ref reader, out AttemptView attempt));
-            attempts.Add(
-                Attempt(
-                    attempt.Attempt,
-                    Text(attempt.Worker),
-                    attempt.StartedAtMs,
-                    attempt.EndedAtMs,
-                    attempt.Outcome,
-                    Text(attempt.Error)
-                )
-            );
-        }
-
+        List<string> attempts = AttemptsOf(view);
         var dependencies = new List<string>();
-        reader = view.Dependencies;
+        MessagePackReader reader = view.Dependencies;
         for (int i = 0; i < view.DependencyCount; i++)
         {
             Require.Readable(DependencyRow.TryRead(ref reader, out DependencyRow row));
@@ -48,7 +32,7 @@ public static class ViewText
             dependents.Add(sequence);
         }
 
-        return new JobShot
+        return new JobDetails
         {
             Sequence = view.Sequence,
             Queue = Text(view.Queue) ?? "",
@@ -84,6 +68,28 @@ public static class ViewText
             Dependencies = string.Join("; ", dependencies),
             Dependents = string.Join(' ', dependents),
         };
+    }
+
+    private static List<string> AttemptsOf(scoped in JobView view)
+    {
+        var attempts = new List<string>();
+        MessagePackReader reader = view.Attempts;
+        for (int i = 0; i < view.AttemptCount; i++)
+        {
+            Require.Readable(AttemptView.TryRead(ref reader, out AttemptView attempt));
+            attempts.Add(
+                Attempt(
+                    attempt.Attempt,
+                    Text(attempt.Worker),
+                    attempt.StartedAtMs,
+                    attempt.EndedAtMs,
+                    attempt.Outcome,
+                    Text(attempt.Error)
+                )
+            );
+        }
+
+        return attempts;
     }
 
     public static string Of(scoped in QueueView view)

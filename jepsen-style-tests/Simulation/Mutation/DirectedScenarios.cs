@@ -202,7 +202,7 @@ internal static class DirectedScenarios
         return
         [
             new FaultEvent(0, FaultKind.HandOver, Leader, Node(1 + (int)random.NextBelow(3))),
-            .. Enumerable.Range(0, 4).Select(attempt => new FaultEvent(300 + (attempt * 37), FaultKind.DamageHardState, node)),
+            .. Enumerable.Range(0, 4).Select(attempt => new FaultEvent(300 + (attempt * 37), FaultKind.CorruptHardState, node)),
             new FaultEvent(450 + random.NextBelow(100), FaultKind.Die, node, DurationMs: 20),
         ];
     }
@@ -213,7 +213,7 @@ internal static class DirectedScenarios
         FaultTarget node = Node(1 + (int)random.NextBelow(3));
         return
         [
-            new FaultEvent(0, FaultKind.DamageLog, node),
+            new FaultEvent(0, FaultKind.CorruptLog, node),
             new FaultEvent(20 + random.NextBelow(100), FaultKind.Die, node, DurationMs: 20),
         ];
     }

@@ -15,7 +15,7 @@ internal static class MutantPages
         new(Mutant.SuperblockBeforePages, "P10", 60, VeryBig(Rounds(3, 6, 2_000, PowerFailsWhileTheLogHangs))),
         new(Mutant.SlotReusedUnderReader, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 16_000, NodeLosesEverything)), 100)),
         new(Mutant.PagesOfAnotherIndex, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 8_000, TransfersBreak)))),
-        new(Mutant.VoteFloorForgotten, "P10", 25, Often(Damage, Die)),
+        new(Mutant.VoteFloorLost, "P10", 25, Often(Damage, Die)),
         new(Mutant.LocalByteInRootPage, "P10", 10, Often(Die)),
         new(Mutant.LocalByteInJobPage, "P10", 10, Often(Die)),
     ];

@@ -62,7 +62,7 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
             }
 
             RunVerdict control = RunWith(Mutant.None, run);
-            File.WriteAllText(CaseCommands.PathOf($"planted-{mutantCase.Mutation}.json"), run.ToText());
+            File.WriteAllText(CaseCommands.PathOf($"mutant-{mutantCase.Mutation}.json"), run.ToText());
             if (control.Failed)
                 CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
             string? alarm = control.Failed ? control.Headline : null;

@@ -22,7 +22,7 @@ internal static class Shapes
                 DurationMs = 12_000,
                 FaultGapMs = gapMs,
                 Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
-                WrongClocks = [1],
+                SkewedClocks = [1],
                 Weather =
                     seed % 2 == 0
                         ? new NetworkConditions()
@@ -99,7 +99,7 @@ internal static class Shapes
                 Plan = run.Plan with
                 {
                     Weather = new NetworkConditions { LatePerMille = 300, LateMs = 20 },
-                    SpoilsState = false,
+                    CorruptsState = false,
                 },
                 Workload = run.Workload with { TakesBackups = true, Queues = 5 },
             };

@@ -53,12 +53,12 @@ void RunChecked()
 {
     using var cluster = new Cluster(
         program,
-        Path.Combine(directory, "judged"),
+        Path.Combine(directory, "checked"),
         port,
         $"\"MaxPendingRequests\": {CheckedRun.Capacity},"
     );
     cluster.Start();
-    new CheckedRun(cluster, verdict, Path.Combine(directory, "judged"), seed).Run(faults);
+    new CheckedRun(cluster, verdict, Path.Combine(directory, "checked"), seed).Run(faults);
 }
 
 void MeasureMemory()

@@ -22,7 +22,7 @@ try
     );
     log.Attach(new ReportPrinter(), static () => { }, static () => { });
     RecoveredShard recovered = log.Recovered(shard);
-    Console.WriteLine($"recovered {recovered.LastIndex} damage {recovered.CorruptionReport ?? "none"}");
+    Console.WriteLine($"recovered {recovered.LastIndex} corruption {recovered.CorruptionReport ?? "none"}");
     var term = new Term(recovered.LastTerm.Value + 1);
     LogIndex next = recovered.LastIndex.Next;
     for (int done = 0; done < count; done++, next = next.Next)

@@ -29,7 +29,7 @@ finish() {
 
 last_reported() { sed -n 's/^reported \([0-9][0-9]*\)$/\1/p' "$1" | tail -n 1; }
 
-recovered() { sed -n 's/^recovered \([0-9]*\) damage none$/\1/p' "$1"; }
+recovered() { sed -n 's/^recovered \([0-9]*\) corruption none$/\1/p' "$1"; }
 
 # Restarts the log without faults and checks that no reported entry is missing.
 check_after() { # check_after NAME DIRECTORY OUTPUT-OF-FAILED-RUN INITIAL-ENTRIES

@@ -11,12 +11,7 @@ internal sealed class ContainerNode : ClusterNode
     private NodeEndpoints? _place;
 
     private ContainerNode(int id, string container, JsonElement details)
-        : base(
-            id,
-            new Uri(
-                $"http://127.0.0.1:{details.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort")}"
-            )
-        )
+        : base(id, new Uri($"http://127.0.0.1:{HostPort(details)}"))
     {
         _container = container;
         JsonElement volume = details
@@ -86,4 +81,7 @@ internal sealed class ContainerNode : ClusterNode
     public override void Dispose() { }
 
     private static JsonElement Inspect(string container) => JsonElement.Parse(Tool.Run("docker", ["inspect", container]))[0];
+
+    private static JsonElement HostPort(JsonElement details) =>
+        details.GetProperty("HostConfig").GetProperty("PortBindings").GetProperty("8080/tcp")[0].GetProperty("HostPort");
 }

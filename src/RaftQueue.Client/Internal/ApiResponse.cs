@@ -80,7 +80,7 @@ internal sealed record ApiResponse(Uri Server)
             ?? (
                 ambiguous is not null ? "outcome_unknown"
                 : Status == 0 ? "unreachable"
-                : "not_understood"
+                : "invalid_response"
             );
         string text =
             ambiguous is not null ? DescribeUnknownOutcome(ambiguous, servers)

@@ -139,130 +139,98 @@ internal ref struct ReplyReader
 
     private Job? Job()
     {
-        string? id = null,
-            queue = null,
-            type = null,
-            source = null,
-            group = null,
-            uniqueKey = null,
-            error = null;
-        JobState state = default;
-        int priority = 0,
-            attempt = 0,
-            maxAttempts = 0;
-        long runs = 0,
-            version = 0;
-        DateTimeOffset createdAt = default;
-        DateTimeOffset? runAt = null,
-            startedAt = null;
-        IReadOnlyList<string> tags = [],
-            limits = [];
-        IReadOnlyDictionary<string, string> headers = ImmutableDictionary<string, string>.Empty;
-        JsonText? payload = null;
-        IReadOnlyList<Attempt> attempts = [];
-        LeaseInfo? lease = null;
+        var job = new JobBuilder();
         while (NextMember(out ReadOnlySpan<char> name))
         {
-            switch (name)
-            {
-                case "id":
-                    id = _json.GetString();
-                    break;
-                case "queue":
-                    queue = Shared(ref _queue);
-                    break;
-                case "type":
-                    type = Shared(ref _type);
-                    break;
-                case "source":
-                    source = _json.GetString();
-                    break;
-                case "group":
-                    group = _json.GetString();
-                    break;
-                case "uniqueKey":
-                    uniqueKey = _json.GetString();
-                    break;
-                case "error":
-                    error = _json.GetString();
-                    break;
-                case "state":
-                    state = State();
-                    break;
-                case "priority":
-                    priority = _json.GetInt32();
-                    break;
-                case "attempt":
-                    attempt = _json.GetInt32();
-                    break;
-                case "maxAttempts":
-                    maxAttempts = _json.GetInt32();
-                    break;
-                case "runs":
-                    runs = _json.GetInt64();
-                    break;
-                case "version":
-                    version = _json.GetInt64();
-                    break;
-                case "createdAt":
-                    createdAt = _json.GetDateTimeOffset();
-                    break;
-                case "runAt":
-                    runAt = _json.GetDateTimeOffset();
-                    break;
-                case "startedAt":
-                    startedAt = _json.GetDateTimeOffset();
-                    break;
-                case "tags":
-                    tags = Strings();
-                    break;
-                case "limits":
-                    limits = Strings();
-                    break;
-                case "headers":
-                    headers = StringMap();
-                    break;
-                case "payload":
-                    payload = Json();
-                    break;
-                case "attempts":
-                    attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt);
-                    break;
-                case "lease" when Lease() is { } read:
-                    lease = read;
-                    break;
-                default:
-                    return null;
-            }
+            if (!TryReadStringMember(name, ref job) && !TryReadOtherMember(name, ref job))
+                return null;
         }
 
-        if (id is null || queue is null)
-            return null;
-        return new Job
+        return job.ToJob();
+    }
+
+    private bool TryReadStringMember(scoped ReadOnlySpan<char> name, scoped ref JobBuilder job)
+    {
+        switch (name)
         {
-            Id = id,
-            Queue = queue,
-            Type = type,
-            Source = source,
-            Group = group,
-            UniqueKey = uniqueKey,
-            Error = error,
-            State = state,
-            Priority = priority,
-            Attempt = attempt,
-            MaxAttempts = maxAttempts,
-            Runs = runs,
-            Version = version,
-            CreatedAt = createdAt,
-            RunAt = runAt,
-            StartedAt = startedAt,
-            Tags = tags,
-            Limits = limits,
-            Headers = headers,
-            Payload = payload,
-            Attempts = attempts,
-            Lease = lease,
-        };
+            case "id":
+                job.Id = _json.GetString();
+                return true;
+            case "queue":
+                job.Queue = Shared(ref _queue);
+                return true;
+            case "type":
+                job.Type = Shared(ref _type);
+                return true;
+            case "source":
+                job.Source = _json.GetString();
+                return true;
+            case "group":
+                job.Group = _json.GetString();
+                return true;
+            case "uniqueKey":
+                job.UniqueKey = _json.GetString();
+                return true;
+            case "error":
+                job.Error = _json.GetString();
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private bool TryReadOtherMember(scoped ReadOnlySpan<char> name, scoped ref JobBuilder job)
+    {
+        switch (name)
+        {
+            case "state":
+                job.State = State();
+                return true;
+            case "priority":
+                job.Priority = _json.GetInt32();
+                return true;
+            case "attempt":
+                job.Attempt = _json.GetInt32();
+                return true;
+            case "maxAttempts":
+                job.MaxAttempts = _json.GetInt32();
+                return true;
+            case "runs":
+                job.Runs = _json.GetInt64();
+                return true;
+            case "version":
+                job.Version = _json.GetInt64();
+                return true;
+            case "createdAt":
+                job.CreatedAt = _json.GetDateTimeOffset();
+                return true;
+            case "runAt":
+                job.RunAt = _json.GetDateTimeOffset();
+                return true;
+            case "startedAt":
+                job.StartedAt = _json.GetDateTimeOffset();
+                return true;
+            case "tags":
+                job.Tags = Strings();
+                return true;
+            case "limits":
+                job.Limits = Strings();
+                return true;
+            case "headers":
+                job.Headers = StringMap();
+                return true;
+            case "payload":
+                job.Payload = Json();
+                return true;
+            case "attempts":
+                job.Attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt);
+                return true;
+            case "lease" when Lease() is { } read:
+                job.Lease = read;
+                return true;
+            default:
+                return false;
+        }
     }
 
     /// <summary>Reads a running attempt.</summary>

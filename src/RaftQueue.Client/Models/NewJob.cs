@@ -13,8 +13,8 @@ public sealed record NewJob : JobSettings
     /// <see cref="JobSettings.Type"/>; see <see cref="JobTypes.NameOf"/>.
     /// </summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public static NewJob Of<T>(T payload, JsonSerializerOptions? json = null) =>
-        new() { Payload = JsonText.FromPayload(payload, json), Type = JobTypes.NameOf(JobTypes.TypeOf(payload)) };
+    public static NewJob Of<T>(T payload, JsonSerializerOptions? options = null) =>
+        new() { Payload = JsonText.FromPayload(payload, options), Type = JobTypes.NameOf(JobTypes.TypeOf(payload)) };
 
     /// <summary>
     /// The destination queue of a follow-up or continuation (see <see cref="Ack.Then"/> and

@@ -190,7 +190,7 @@ public sealed partial class JobStore
             CommandType.Pause or CommandType.Resume => _queueCommands.PauseOrResume(type, body),
             CommandType.Purge or CommandType.Redrive => _bulk.PurgeOrRedrive(type, body),
             CommandType.Bulk => _bulk.ApplyBulk(body),
-            CommandType.LimitPlace => _states.Limited.ApplyPermitMessage(body),
+            CommandType.LimitPermits => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
             CommandType.PutSchedule => _recurring.Put(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>

@@ -167,7 +167,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public long? OldestRunAt(QueueState queue)
     {
         long? oldest = null;
-        // Turns are comparable within one priority, and separately for jobs that were handed back.
+        // Turns are comparable within one priority, and separately for jobs that were released.
         for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);

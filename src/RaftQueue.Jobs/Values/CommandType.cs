@@ -55,7 +55,7 @@ public enum CommandType : ushort
     MovedJob = 47,
 
     /// <summary>Requests, lends or returns permits of a cluster-wide limit. It is sent by another shard's leader.</summary>
-    LimitPlace = 48,
+    LimitPermits = 48,
     Pause = 50,
     Resume = 51,
     DeleteQueue = 52,

@@ -35,7 +35,7 @@ public static class CommandTypes
                 or CommandType.Await
                 or CommandType.DependencyChanged
                 or CommandType.MovedJob
-                or CommandType.LimitPlace;
+                or CommandType.LimitPermits;
 
     /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>
     public static bool IsRepeatable(this CommandType type) =>

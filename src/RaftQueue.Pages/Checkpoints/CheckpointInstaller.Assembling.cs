@@ -12,7 +12,7 @@ public sealed partial class CheckpointInstaller
     private long _pagesInTable;
 
     /// <summary>
-    /// Writes a bounded part of the table and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready, Damaged
+    /// Writes a bounded part of the table and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready, Corrupt
     /// or DiskFull. Requires <see cref="HasAll"/>. A failed fsync throws, and the process must stop.
     /// </summary>
     public bool AssembleNext()
@@ -36,7 +36,7 @@ public sealed partial class CheckpointInstaller
             return false;
         if (_pagesInTable != _pages)
         {
-            Outcome = CheckpointOutcome.Damaged;
+            Outcome = CheckpointOutcome.Corrupt;
             return false;
         }
 

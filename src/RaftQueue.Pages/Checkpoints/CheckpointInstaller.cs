@@ -36,7 +36,7 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Writing until everything is fetched and durable, then Ready. It is Damaged if the remote table is invalid, in which case
+    /// Writing until everything is fetched and durable, then Ready. It is Corrupt if the remote table is invalid, in which case
     /// another target may be set.
     /// </summary>
     public CheckpointOutcome Outcome { get; private set; } = CheckpointOutcome.Writing;
@@ -89,7 +89,7 @@ public sealed partial class CheckpointInstaller : IDisposable
     public void SetTarget(CheckpointInfo info, ulong rootHash, long pages)
     {
         Invariant.That(
-            Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Damaged && _steps is null,
+            Outcome is CheckpointOutcome.Writing or CheckpointOutcome.Corrupt && _steps is null,
             "the target changes only before the table is assembled"
         );
         Invariant.That(!_own.VerifyNext(), "local pages are verified before they are compared");
@@ -105,7 +105,7 @@ public sealed partial class CheckpointInstaller : IDisposable
         _pagesFetched = 0;
         if (rootHash == 0 || pages is <= 0 or >= PageStore.MaxPages)
         {
-            Outcome = CheckpointOutcome.Damaged;
+            Outcome = CheckpointOutcome.Corrupt;
             return;
         }
 
@@ -232,7 +232,7 @@ public sealed partial class CheckpointInstaller : IDisposable
             if (node[i] == 0)
             {
                 if (name.Level == 1 && child == PageNumber.Root.Value)
-                    Outcome = CheckpointOutcome.Damaged;
+                    Outcome = CheckpointOutcome.Corrupt;
                 continue;
             }
 
@@ -254,7 +254,7 @@ public sealed partial class CheckpointInstaller : IDisposable
         }
 
         if (page == 0 || _wanted.Count + _requested.Count + _pagesFetched >= _pages)
-            Outcome = CheckpointOutcome.Damaged;
+            Outcome = CheckpointOutcome.Corrupt;
         else
             _wanted.Add(page);
     }

@@ -19,5 +19,5 @@ public enum CheckpointOutcome
     Aborted,
 
     /// <summary>The received data is not the complete checkpoint that was announced. Nothing was replaced.</summary>
-    Damaged,
+    Corrupt,
 }

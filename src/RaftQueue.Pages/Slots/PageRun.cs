@@ -64,7 +64,7 @@ internal static class PageRun
     /// Reads all pages of a leaf, with one call per run of adjacent pages. For each call, yields the number of intact pages and
     /// the index of the corrupt page that follows them, if any.
     /// </summary>
-    public static IEnumerable<(int Good, int? Damaged)> ReadAll(IDiskFile file, TableNode leaf, byte[] buffer)
+    public static IEnumerable<(int Good, int? Corrupt)> ReadAll(IDiskFile file, TableNode leaf, byte[] buffer)
     {
         for (int index = leaf.NextUsed(0); index < TableNode.FanOut; index = leaf.NextUsed(index))
         {

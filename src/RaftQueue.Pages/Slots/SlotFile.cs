@@ -176,7 +176,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private bool TryTakeFreeRun(
         StoreSlots? store,
         SlotUse use,
-        (int Least, int Most) length,
+        (int Min, int Max) length,
         uint slots,
         out uint first,
         out int count
@@ -202,7 +202,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// </summary>
     private bool TryTakeRunIn(
         uint from,
-        (int Least, int Most) length,
+        (int Min, int Max) length,
         StoreSlots? store,
         SlotUse use,
         out uint first,
@@ -213,9 +213,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         {
             count = 0;
             uint end = Math.Min(_slots, _runsBelow);
-            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfSegment(from) + (uint)length.Least - 1), length.Least, out first))
+            if (!Busy.TryFindAbsent(from, Math.Min(end, EndOfSegment(from) + (uint)length.Min - 1), length.Min, out first))
                 return false;
-            count = TakeFrom(first, store, use, (int)Math.Min((uint)length.Most, end - first));
+            count = TakeFrom(first, store, use, (int)Math.Min((uint)length.Max, end - first));
             _runCursor = first + (uint)count;
             return count > 0;
         }

@@ -388,15 +388,15 @@ internal sealed class ShardApply
     /// <summary>
     /// Warns before the limit on idempotency keys is reached, because new work may then be rejected until keys expire.
     /// </summary>
-    private void WarnIfNearKeyLimit((long Count, long Most) keys)
+    private void WarnIfNearKeyLimit((long Count, long Max) keys)
     {
-        bool isNearLimit = keys.Count > keys.Most / 5 * 4;
+        bool isNearLimit = keys.Count > keys.Max / 5 * 4;
         if (isNearLimit && !_warnedAboutKeys)
             _node.Log.Warning(
-                $"shard {Shard}: {keys.Count} of at most {keys.Most} idempotency keys are stored. At the limit, "
+                $"shard {Shard}: {keys.Count} of at most {keys.Max} idempotency keys are stored. At the limit, "
                     + $"the oldest keys are evicted, and new work is rejected if they are less than five minutes old"
             );
-        if (isNearLimit || keys.Count < keys.Most / 2)
+        if (isNearLimit || keys.Count < keys.Max / 2)
             _warnedAboutKeys = isNearLimit;
     }
 

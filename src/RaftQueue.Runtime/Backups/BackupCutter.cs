@@ -50,7 +50,7 @@ internal sealed class BackupCutter(NodeParts parts)
             await DelayAsync(RenewMs + jitterMs, cancellationToken).ConfigureAwait(false);
         }
 
-        Failure = NotAppliedReason.CannotAnswer;
+        Failure = NotAppliedReason.CannotRespond;
         return null;
     }
 
@@ -86,7 +86,7 @@ internal sealed class BackupCutter(NodeParts parts)
                     return null;
             }
 
-            Failure = NotAppliedReason.CannotAnswer;
+            Failure = NotAppliedReason.CannotRespond;
             return null;
         }
         finally

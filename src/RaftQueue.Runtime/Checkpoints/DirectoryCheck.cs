@@ -37,7 +37,7 @@ public static class DirectoryCheck
         CheckpointCheckReport report = CheckpointCheck.Check(disk, path, progress, (page, info) =>
             IsState(page, info, log.Shard)
         );
-        problems.AddRange(report.Corruptions.Select(damage => $"{path}: {damage}"));
+        problems.AddRange(report.Corruptions.Select(corruption => $"{path}: {corruption}"));
         if (report.CorruptionCount > report.Corruptions.Count)
             problems.Add($"{path}: and {report.CorruptionCount - report.Corruptions.Count} more");
         foreach (CheckpointInfo info in report.Checkpoints)

@@ -14,12 +14,12 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
     private const long PollMicroseconds = 1_000;
 
     private readonly CheckpointInstaller _installer = transfer.Installer!;
-    private volatile Hold _hold = Hold.NotAsked;
+    private volatile Hold _hold = Hold.NotRequested;
 
     private enum Hold
     {
-        NotAsked,
-        Asked,
+        NotRequested,
+        Requested,
         Held,
         Refused,
     }
@@ -28,12 +28,12 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
     {
         switch (_hold)
         {
-            case Hold.NotAsked:
+            case Hold.NotRequested:
                 transfer.ReportProgress("installing", NodeId.None);
-                _hold = Hold.Asked;
+                _hold = Hold.Requested;
                 apply.HoldBelow(_installer.Info!.Index, held => _hold = held ? Hold.Held : Hold.Refused);
                 return nowMicroseconds + PollMicroseconds;
-            case Hold.Asked:
+            case Hold.Requested:
                 return nowMicroseconds + PollMicroseconds;
             case Hold.Refused:
                 // The log caught up while the checkpoint was being transferred.

@@ -81,8 +81,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
                 replica.PostInBatch(now => NodeMessage.Handle(replica, peer, shard, payload, now));
                 break;
             case FrameKind.BootstrapResponse:
-                if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? answer))
-                    replica.Post(_ => replica.Bootstrap.OnResponse(peer, answer));
+                if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? response))
+                    replica.Post(_ => replica.Bootstrap.OnResponse(peer, response));
                 break;
         }
     }

@@ -27,8 +27,8 @@ internal sealed class HashVotes
         if (largestOther >= majority)
             return HashVerdict.Outvoted;
         if (reported.Length == voters.Count)
-            return HashVerdict.NobodyAgrees;
-        return largestOther > 0 ? HashVerdict.Doubted : HashVerdict.Open;
+            return HashVerdict.NoMajority;
+        return largestOther > 0 ? HashVerdict.Disputed : HashVerdict.Open;
     }
 
     /// <summary>Returns whether any voter reported a hash other than <paramref name="own"/>.</summary>
@@ -51,11 +51,11 @@ internal enum HashVerdict
     Agreed,
 
     /// <summary>A voter disagrees, and no hash is known to have a majority.</summary>
-    Doubted,
+    Disputed,
 
     /// <summary>A majority has a different hash.</summary>
     Outvoted,
 
     /// <summary>All voters have reported, and no hash has a majority.</summary>
-    NobodyAgrees,
+    NoMajority,
 }

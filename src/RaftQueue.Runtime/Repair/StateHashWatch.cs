@@ -49,7 +49,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         ShardComparison comparison = _shards[shard.Value];
         comparison.Roots.ClearOwn();
         comparison.Round = null;
-        comparison.HashDoubted = false;
+        comparison.HashDisputed = false;
     }
 
     /// <summary>Returns whether this node and every connected voter have a checkpoint at or after this index.</summary>
@@ -133,7 +133,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private void StopIfDiverged(ShardReplica shard, HashVerdict verdict, string what, LogIndex index, ulong hash)
     {
-        if (verdict is not (HashVerdict.Outvoted or HashVerdict.NobodyAgrees))
+        if (verdict is not (HashVerdict.Outvoted or HashVerdict.NoMajority))
             return;
         bool outvoted = verdict == HashVerdict.Outvoted;
         string others = outvoted
@@ -159,28 +159,28 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         {
             HashVerdict verdict = Evaluate(shard, round);
             if (verdict != HashVerdict.Open)
-                comparison.HashDoubted = verdict == HashVerdict.Doubted;
+                comparison.HashDisputed = verdict == HashVerdict.Disputed;
         }
 
         comparison.Roots.KeepOnly(voters);
         (HashVerdict roots, LogIndex index, _) = comparison.Roots.Compare(node.Self, voters);
         UpdateAgreed(shard);
-        bool doubted = roots == HashVerdict.Doubted;
-        bool rootsDoubted = doubted && comparison.RootsDoubtedBefore;
-        comparison.RootsDoubtedBefore = doubted;
+        bool disputed = roots == HashVerdict.Disputed;
+        bool rootsDisputed = disputed && comparison.RootsDisputedBefore;
+        comparison.RootsDisputedBefore = disputed;
         shard.OthersDiffer = comparison.Roots.OthersDiffer();
         shard.IsOpenElsewhere = comparison.Roots.IsUndecidedElsewhere(voters);
         SetInDoubt(
             shard,
-            comparison.HashDoubted || rootsDoubted,
-            comparison.HashDoubted ? comparison.Round!.Index : index,
+            comparison.HashDisputed || rootsDisputed,
+            comparison.HashDisputed ? comparison.Round!.Index : index,
             nowMs
         );
         comparison.Rounds++;
         UpdateInDoubt(shard, roots);
         if (!shard.IsStateUnconfirmed)
-            comparison.DoubtedSinceMs = nowMs;
-        else if (nowMs - comparison.DoubtedSinceMs >= ReplayAfterMs)
+            comparison.DisputedSinceMs = nowMs;
+        else if (nowMs - comparison.DisputedSinceMs >= ReplayAfterMs)
             StopForReplay(shard);
     }
 
@@ -191,7 +191,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     private void UpdateInDoubt(ShardReplica shard, HashVerdict roots)
     {
         bool isCompared = _shards[shard.Shard.Value].Rounds >= RoundsUntilTrusted;
-        files.SetInDoubt(shard.Shard, !isCompared || shard.IsStateUnconfirmed || roots == HashVerdict.Doubted);
+        files.SetInDoubt(shard.Shard, !isCompared || shard.IsStateUnconfirmed || roots == HashVerdict.Disputed);
     }
 
     /// <summary>
@@ -277,14 +277,14 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         public int Rounds { get; set; }
 
         /// <summary>Whether the last conclusive round of state hashes left the state in doubt.</summary>
-        public bool HashDoubted { get; set; }
+        public bool HashDisputed { get; set; }
 
         /// <summary>The last time at which this node was not in doubt.</summary>
-        public long DoubtedSinceMs { get; set; }
+        public long DisputedSinceMs { get; set; }
 
         /// <summary>
         /// Whether a root was disputed in the previous round, when other nodes may still have been writing their checkpoints.
         /// </summary>
-        public bool RootsDoubtedBefore { get; set; }
+        public bool RootsDisputedBefore { get; set; }
     }
 }

@@ -108,7 +108,7 @@ internal sealed record AppliedView(
 )
 {
     /// <summary>The number of stored idempotency keys and their limit.</summary>
-    public (long Count, long Most) IdempotencyKeys { get; init; }
+    public (long Count, long Max) IdempotencyKeys { get; init; }
 
     /// <inheritdoc cref="Jobs.JobStore.DeliveryPausedUntilMs"/>
     public long DeliveryPausedUntilMs { get; init; }

@@ -321,7 +321,7 @@ internal sealed class ShardReplica
             Raft.Membership,
             Raft.DescribePeers(),
             IsStateUnconfirmed,
-            Raft.LacksLog
+            Raft.IsLogIncomplete
         );
     }
 
@@ -425,7 +425,7 @@ internal sealed class ShardReplica
     /// </summary>
     private void UpdateRecoveryTarget()
     {
-        if (Raft.LacksLog || Raft.Leader.IsNone || Raft.LastIndex == LogIndex.Zero || Raft.CommitIndex < Raft.LastIndex)
+        if (Raft.IsLogIncomplete || Raft.Leader.IsNone || Raft.LastIndex == LogIndex.Zero || Raft.CommitIndex < Raft.LastIndex)
             return;
         _isRecoveringState = false;
         LogIndex all = Raft.CommitIndex;

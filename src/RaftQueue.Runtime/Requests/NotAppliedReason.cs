@@ -24,5 +24,5 @@ public enum NotAppliedReason
     TooLarge,
 
     /// <summary>This node could not report the outcome: it has no state yet, or its disk is full or stalled.</summary>
-    CannotAnswer,
+    CannotRespond,
 }

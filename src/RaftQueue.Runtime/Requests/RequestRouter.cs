@@ -218,7 +218,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (request.Copies > 0)
             CompleteAsUnknown(request);
         else
-            Refuse(request, NotAppliedReason.CannotAnswer);
+            Refuse(request, NotAppliedReason.CannotRespond);
     }
 
     /// <summary>
@@ -332,7 +332,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// or those of its followers.
     /// </summary>
     private NotAppliedReason UnsentReason =>
-        CannotRespond ? NotAppliedReason.CannotAnswer
+        CannotRespond ? NotAppliedReason.CannotRespond
         : replica.Raft.Role == Role.Leader && !replica.CannotServe ? NotAppliedReason.Overloaded
         : NotAppliedReason.NoLeader;
 

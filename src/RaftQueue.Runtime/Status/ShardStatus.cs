@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime;
 /// One shard as this node sees it. <see cref="Leader"/> is <see cref="NodeId.None"/> if unknown. <see cref="Transfer"/> is null
 /// unless a checkpoint is being fetched, and <see cref="Repair"/> is null unless a local checkpoint page is known to be corrupt.
 /// <see cref="IsStateUnconfirmed"/> means that the local state differs from a voter's and no majority is known to agree on any
-/// state. <see cref="LacksLog"/> means that log entries were lost to corruption and have not been recovered yet.
+/// state. <see cref="IsLogIncomplete"/> means that log entries were lost to corruption and have not been recovered yet.
 /// </summary>
 public sealed record ShardStatus(
     ShardId Id,
@@ -25,9 +25,9 @@ public sealed record ShardStatus(
     TransferStatus? Transfer,
     RepairStatus? Repair,
     bool IsStateUnconfirmed,
-    bool LacksLog
+    bool IsLogIncomplete
 )
 {
     /// <summary>The number of stored idempotency keys and their limit.</summary>
-    public (long Count, long Most) IdempotencyKeys { get; init; }
+    public (long Count, long Max) IdempotencyKeys { get; init; }
 }

@@ -14,5 +14,5 @@ internal sealed record ShardView(
     MembershipRecord? Membership,
     IReadOnlyList<PeerProgress> Peers,
     bool IsStateUnconfirmed,
-    bool LacksLog
+    bool IsLogIncomplete
 );

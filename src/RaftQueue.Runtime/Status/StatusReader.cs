@@ -60,7 +60,7 @@ internal static class StatusReader
             link.Transfer,
             link.Repair,
             view.IsStateUnconfirmed,
-            view.LacksLog
+            view.IsLogIncomplete
         )
         {
             IdempotencyKeys = applied.IdempotencyKeys,

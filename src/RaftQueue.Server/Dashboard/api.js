@@ -10,7 +10,8 @@ let signIns = 0;
  */
 export class ApiError extends Error {
   constructor(status, problem) {
-    super(problem.errors?.map((error) => `${error.pointer || 'Request'}: ${error.detail}`).join(' ') || problem.detail || problem.title);
+    super(problem.errors?.map((error) => `${error.pointer || 'Request'}: ${error.detail}`).join(' ') || problem.detail
+      || problem.title);
     this.status = status;
     this.code = problem.code;
     this.errors = problem.errors ?? [];
@@ -53,7 +54,9 @@ export const get = (path, parse) => send('GET', path, { parse });
  * string body is sent unchanged. If `version` is set, the change applies only if the job still has that version.
  */
 export async function change(method, path, body, version) {
-  const key = method === 'POST' ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-') : undefined;
+  const key = method === 'POST'
+    ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-')
+    : undefined;
   if (method === 'POST') body ??= {};
   try {
     return await send(method, path, { body, key, version });

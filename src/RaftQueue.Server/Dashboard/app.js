@@ -14,7 +14,8 @@ import { Cluster } from './views/cluster.js';
 const views = [
   { view: 'overview', title: 'Overview', Page: Overview },
   { view: 'queues', title: 'Queues', Page: Queues },
-  { view: 'jobs', title: 'Jobs', Page: ({ address }) => (address.name ? html`<${Job} key=${address.name} id=${address.name} />` : html`<${Jobs} filter=${address.filter} />`) },
+  { view: 'jobs', title: 'Jobs', Page: ({ address }) =>
+    (address.name ? html`<${Job} key=${address.name} id=${address.name} />` : html`<${Jobs} filter=${address.filter} />`) },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
@@ -24,7 +25,10 @@ function App() {
   const address = useAddress();
   const open = views.find((one) => one.view === address.view) ?? views[0];
   return html`
-    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); document.querySelector('main').focus(); }}>Skip to content</a>
+    <a class="skip" href="#main" onClick=${(event) => {
+      event.preventDefault();
+      document.querySelector('main').focus();
+    }}>Skip to content</a>
     <div class="frame">
       <div class="side"><nav aria-label="Views">
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>

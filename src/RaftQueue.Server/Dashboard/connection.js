@@ -16,7 +16,8 @@ export function Connection({ view }) {
   return html`
     ${connection.unreachableSince && html`<${UnreachableBanner} since=${connection.unreachableSince} cluster=${cluster} />`}
     ${connection.tokenRequired && html`<${SignInDialog} key=${dialogKey} close=${reopenDialog} />`}
-    ${!connection.unreachableSince && cluster && view !== 'cluster' && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
+    ${!connection.unreachableSince && cluster && view !== 'cluster'
+      && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
       <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>View details</a></p>`)}`;
 }
 
@@ -28,14 +29,16 @@ const loopback = ['localhost', '127.0.0.1', '[::1]'];
  */
 function isDirect(cluster) {
   const own = new URL(cluster.shards[0].members.find((member) => member.id === cluster.nodeId)?.http ?? 'none:');
-  const isSameHost = own.hostname === location.hostname || (loopback.includes(own.hostname) && loopback.includes(location.hostname));
+  const isSameHost = own.hostname === location.hostname
+    || (loopback.includes(own.hostname) && loopback.includes(location.hostname));
   return isSameHost && own.protocol === location.protocol && own.port === location.port;
 }
 
 const sameViewAt = (member) => new URL(location.hash || '#/', member.http).href;
 
 /** A link to the current view on another member, or plain text if the browser cannot reach the members directly. */
-export const ViewAt = ({ cluster, member, children }) => (isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`);
+export const ViewAt = ({ cluster, member, children }) =>
+  (isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`);
 
 /** Picks the failover target: another member that this node recently reported as reachable, preferably the leader. */
 function successor(cluster) {
@@ -82,7 +85,8 @@ function SignInDialog({ close }) {
     <${Dialog} title="Authentication required" close=${close}>
       <form onSubmit=${use} class="sheet">
         ${error && html`<${Failure} error=${error} />`}
-        <label>Token<input type="password" autocomplete="current-password" required value=${value} onInput=${(event) => setValue(event.target.value)} /></label>
+        <label>Token<input type="password" autocomplete="current-password" required value=${value}
+          onInput=${(event) => setValue(event.target.value)} /></label>
         <small>Enter the nodes' <code>AdminToken</code> setting. You stay signed in until you close the browser.</small>
         <div class="buttons"><button class="main">Sign in</button></div>
       </form>

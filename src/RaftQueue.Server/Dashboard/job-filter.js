@@ -22,7 +22,8 @@ export function read(address) {
 
 /** Describes the filter as a phrase that follows "jobs", such as " in billing with tag eu". */
 export function words(filter) {
-  const others = Object.entries(fields).flatMap(([name, title]) => (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`));
+  const others = Object.entries(fields).flatMap(([name, title]) =>
+    (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`));
   return `${filter.queue ? ` in ${filter.queue}` : ''}${others.length > 0 ? ` with ${list(others)}` : ''}`;
 }
 
@@ -57,11 +58,15 @@ export function JobFilter({ filter, sample }) {
         <option value="">Newest first</option>
         <option value="oldest">Oldest first</option>
       </select></label>
-      <${AddField} add=${(name, value) => (name === 'id' ? location.assign(to('jobs', value)) : go({ [name]: name === 'tag' ? [...(filter.tag ?? []), value] : value }))} />
+      <${AddField} add=${(name, value) => (name === 'id'
+        ? location.assign(to('jobs', value))
+        : go({ [name]: name === 'tag' ? [...(filter.tag ?? []), value] : value }))} />
     </div>
-    <ul class="chips" aria-label="Filters">${Object.entries(fields).flatMap(([name, title]) => (filter[name] ?? []).map((value) => html`
+    <ul class="chips" aria-label="Filters">${Object.entries(fields).flatMap(
+      ([name, title]) => (filter[name] ?? []).map((value) => html`
       <li key=${`${name} ${value}`}>${title}: <strong>${shown(name, value)}</strong>
-        <button type="button" aria-label="Remove ${title} ${shown(name, value)}" onClick=${() => go({ [name]: filter[name].filter((one) => one !== value) })}>×</button></li>`))}
+        <button type="button" aria-label="Remove ${title} ${shown(name, value)}"
+          onClick=${() => go({ [name]: filter[name].filter((one) => one !== value) })}>×</button></li>`))}
     </ul>`;
 }
 
@@ -78,7 +83,8 @@ function AddField({ add }) {
       <label>Filter by<select value=${name} onChange=${(event) => setName(event.target.value)}>
         ${Object.entries(fields).map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
       </select></label>
-      <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value" placeholder=${name === 'error' ? 'Error text' : 'Value or job ID'} required />
+      <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value"
+        placeholder=${name === 'error' ? 'Error text' : 'Value or job ID'} required />
       <button>Add filter</button>
     </form>`;
 }

@@ -7,7 +7,8 @@ import { Action, Empty, JobName, State, Time } from './parts.js';
 import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
-export const shownFields = 'type,source,queue,state,limit,attempt,maxAttempts,version,createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
+export const shownFields = 'type,source,queue,state,limit,attempt,maxAttempts,version,'
+  + 'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
 /**
  * Rows are not added, removed or reordered while the pointer is over them, because a second click could otherwise hit a different
@@ -24,7 +25,8 @@ export function JobTable({ jobs, refresh, children }) {
   return html`
     <div class="scroll"><table class="cards jobs">
       <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th class="number">Attempts</th><td></td></tr></thead>
-      <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map((job) => html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} />`)}</tbody>
+      <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map((job) =>
+        html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} />`)}</tbody>
     </table></div>
     ${isHeld && html`<p class="held">The list has changed. Move the pointer off the list to refresh it.</p>`}`;
 }
@@ -51,7 +53,8 @@ function Row({ job, refresh }) {
         ${job.error && html`<span class="clip error" title=${job.error}>${headline(job.error)}</span>`}
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
-      <td data-label="State"><${State} of=${job.state} /> ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`}</td>
+      <td data-label="State"><${State} of=${job.state} /> ${job.state === 'ready'
+        && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`}</td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
       <td data-label="Attempts" class="number">${job.attempt} of ${job.maxAttempts}</td>
       <td class="actions">${retried.version === job.version

@@ -9,9 +9,11 @@ export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, o
     concurrency && `Concurrency limit: ${plural(concurrency, 'job')}.`,
     groupConcurrency && `Concurrency limit per group: ${plural(groupConcurrency, 'job')}.`,
     defaults?.group && `Default group: ${defaults.group}.`,
-    rate && `Rate limit: ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}${rate.burst ? `, in bursts of up to ${count(rate.burst)}` : ''}.`,
+    rate && `Rate limit: ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}`
+      + `${rate.burst ? `, in bursts of up to ${count(rate.burst)}` : ''}.`,
     defaults?.limits && `Named limits for every job: ${defaults.limits.join(', ')}.`,
-    maxJobs && `Size limit: ${plural(maxJobs, 'unfinished job')}. Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
+    maxJobs && `Size limit: ${plural(maxJobs, 'unfinished job')}. `
+      + `Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
     deadLetterQueue && `Dead letter queue: ${deadLetterQueue}.`,
     defaults?.timeoutMs && `Default timeout per attempt: ${duration(defaults.timeoutMs)}.`,
   ].filter(Boolean);
@@ -25,7 +27,8 @@ export function Limits({ name, settings, saved }) {
   };
   return html`
     <button type="button" onClick=${() => setOpen(true)}>Limits</button>
-    ${isOpen && html`<${Dialog} title="Limits for ${name}" close=${() => setOpen(false)}><${Form} name=${name} settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`}`;
+    ${isOpen && html`<${Dialog} title="Limits for ${name}" close=${() => setOpen(false)}><${Form} name=${name}
+      settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`}`;
 }
 
 function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }, done, cancel }) {
@@ -51,7 +54,8 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
       setError(problem);
     }
   };
-  const input = (field, value, min = 1) => html`<input name=${field} type="number" min=${min} step=${min} value=${value} placeholder="no limit" />`;
+  const input = (field, value, min = 1) =>
+    html`<input name=${field} type="number" min=${min} step=${min} value=${value} placeholder="no limit" />`;
   return html`
     <form class="sheet limits" onSubmit=${save}>
       <${Failure} error=${error} isForm />

@@ -42,7 +42,8 @@ export function Time({ at }) {
 export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
 /** Shows the node's error message. Set `isForm` to reassure the user that a connection failure did not discard their input. */
-export const Failure = ({ error, isForm }) => error && html`<p class="notice bad" role="alert">${error.message}${isForm && error.status === 0 && ' Your input has been preserved.'}</p>`;
+export const Failure = ({ error, isForm }) => error && html`<p class="notice bad"
+  role="alert">${error.message}${isForm && error.status === 0 && ' Your input has been preserved.'}</p>`;
 
 /** A view's heading and its buttons. Also sets the title of the browser tab. */
 export function Heading({ title, children }) {

@@ -4,7 +4,9 @@ import { change } from './api.js';
 import { compact, pretty } from './json.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
-const runs = { dead: 'Save and retry', cancelled: 'Save and retry', succeeded: 'Save and run again', scheduled: 'Save and run now' };
+const runs = {
+  dead: 'Save and retry', cancelled: 'Save and retry', succeeded: 'Save and run again', scheduled: 'Save and run now',
+};
 
 /** `refresh` reloads the job, and `close` reloads it and closes the form. Both are asynchronous. */
 export function PayloadForm({ job, path, refresh, close }) {
@@ -27,7 +29,9 @@ export function PayloadForm({ job, path, refresh, close }) {
     let saved;
     setBusy(true);
     try {
-      saved = await change('PATCH', path, `{"payload":${compact(text)}${isRun && isWaiting ? ',"delayMs":0' : ''}}`, version ?? job.version);
+      saved = await change(
+        'PATCH', path, `{"payload":${compact(text)}${isRun && isWaiting ? ',"delayMs":0' : ''}}`, version ?? job.version
+      );
       if (isRun && !isWaiting) await change('POST', `${path}/retry`, undefined, saved.version);
       await close();
     } catch (problem) {
@@ -46,8 +50,10 @@ export function PayloadForm({ job, path, refresh, close }) {
     <form class="card fields" onSubmit=${save}>
       <div class="field">
         <label for="payload">Payload (JSON)</label>
-        <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false} value=${text}
-          aria-invalid=${error ? 'true' : null} aria-describedby="payload-error" onInput=${(event) => { setText(event.target.value); setError(null); }}></textarea>
+        <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false}
+          value=${text}
+          aria-invalid=${error ? 'true' : null} aria-describedby="payload-error"
+            onInput=${(event) => { setText(event.target.value); setError(null); }}></textarea>
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
       <div class="buttons">

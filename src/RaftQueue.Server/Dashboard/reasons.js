@@ -18,7 +18,8 @@ const reasonOf = (job) => (job.error ? withoutIds(headline(job.error)) : deadRea
 export function Reasons({ path, filter, retried }) {
   const { queue, state: _, order: __, ...criteria } = filter;
   const query = to('', '', criteria).split('?')[1];
-  const { data, error, refresh } = useLive(`${queue ? `queues/${queue}/` : ''}dead/reasons${query ? `?${query}` : ''}`, 30_000, read);
+  const { data, error, refresh } =
+    useLive(`${queue ? `queues/${queue}/` : ''}dead/reasons${query ? `?${query}` : ''}`, 30_000, read);
   const known = useRef(new Set()); // a reason stays listed after its jobs are gone, so that the layout does not shift
   // Errors are not shown here because the job list below already shows them.
   if (!data) return !error && html`<p class="card quiet late" role="status">Loading failure reasons…</p>`;
@@ -31,7 +32,8 @@ export function Reasons({ path, filter, retried }) {
     <section class="card reasons" aria-label="Failure reasons">
       <h2>Failure reasons</h2>
       <ul>
-        ${text && data.counts.size > 1 && html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`}
+        ${text && data.counts.size > 1
+          && html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`}
         ${[...known.current].map((reason) => html`
           <${Group} key=${reason} reason=${reason} jobs=${data.counts.get(reason) ?? 0} path=${path}
             link=${to('jobs', '', { ...filter, error: reason })} finished=${finished} />`)}
@@ -73,6 +75,7 @@ function Group({ reason, jobs, path, link, finished }) {
       ${link ? html`<a class="clip" href=${link} title=${reason}>${reason}</a>` : html`<strong class="clip">${reason}</strong>`}
       <span role="status">${progress}</span>
       <span>${plural(jobs, 'job')}</span>
-      <${Action} press=${retryAll} question=${question} disabled=${jobs === 0} label="Retry matching: ${reason}">Retry matching<//>
+      <${Action} press=${retryAll} question=${question} disabled=${jobs === 0}
+        label="Retry matching: ${reason}">Retry matching<//>
     </li>`;
 }

@@ -13,14 +13,18 @@ const zones = ['UTC', ...Intl.supportedValuesOf('timeZone')];
  * are sent back exactly as they were written.
  */
 export const exact = (_, value, context) =>
-  (typeof value === 'number' && context && JSON.rawJSON && String(value) !== context.source ? JSON.rawJSON(context.source) : value);
+  (typeof value === 'number' && context && JSON.rawJSON && String(value) !== context.source
+    ? JSON.rawJSON(context.source)
+    : value);
 
 /** The initial values of the form's fields. */
 function start(schedule) {
   const payload = schedule?.job.payload;
   return {
-    name: schedule?.name ?? '', kind: schedule?.everyMs ? 'every' : 'cron', cron: schedule?.cron ?? '', timeZone: schedule?.timeZone ?? ownZone,
-    seconds: (schedule?.everyMs ?? 300_000) / 1000, queue: schedule?.queue ?? '', type: schedule?.job.type ?? '', payload: payload === undefined ? '' : JSON.stringify(payload, null, 2),
+    name: schedule?.name ?? '', kind: schedule?.everyMs ? 'every' : 'cron', cron: schedule?.cron ?? '',
+    timeZone: schedule?.timeZone ?? ownZone,
+    seconds: (schedule?.everyMs ?? 300_000) / 1000, queue: schedule?.queue ?? '', type: schedule?.job.type ?? '',
+    payload: payload === undefined ? '' : JSON.stringify(payload, null, 2),
     missed: schedule?.missed ?? 'one', overlap: schedule?.overlap ?? 'allow',
   };
 }
@@ -30,7 +34,9 @@ function body(values, schedule) {
   const { payload: _, ...job } = schedule?.job ?? {};
   job.type = values.type || undefined;
   if (values.payload.trim()) job.payload = JSON.parse(values.payload, exact);
-  const when = values.kind === 'every' ? { everyMs: Math.round(values.seconds * 1000) } : { cron: values.cron, timeZone: values.timeZone };
+  const when = values.kind === 'every'
+    ? { everyMs: Math.round(values.seconds * 1000) }
+    : { cron: values.cron, timeZone: values.timeZone };
   return { ...when, queue: values.queue, job, missed: values.missed, overlap: values.overlap };
 }
 
@@ -73,27 +79,47 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
   };
   const choice = (pairs) => pairs.map(([value, text]) => html`<option key=${value} value=${value}>${text}</option>`);
   const fields = html`
-    ${field('name', 'Name', { required: true, readOnly: schedule !== null, hint: schedule ? 'The name cannot be changed.' : 'For example, nightly-report.' })}
+    ${field('name', 'Name', {
+      required: true, readOnly: schedule !== null,
+      hint: schedule ? 'The name cannot be changed.' : 'For example, nightly-report.',
+    })}
     ${field('queue', 'Queue', { list: 'queues', hint: 'Created automatically if it does not exist.' })}
     ${field('type', 'Job type', { pointer: '/job/type', hint: 'Optional. For example, Report.' })}
-    ${field('kind', 'Runs', { as: 'select', children: choice([['cron', 'On a cron schedule'], ['every', 'At a fixed interval']]) })}
+    ${field('kind', 'Runs', {
+      as: 'select', children: choice([['cron', 'On a cron schedule'], ['every', 'At a fixed interval']]),
+    })}
     ${values.kind === 'cron'
       ? html`
-        ${field('cron', 'Cron expression', { placeholder: '0 3 * * *', hint: 'Minute, hour, day of month, month, day of week. For example, 0 3 * * * runs daily at 03:00.' })}
-        ${field('timeZone', 'Time zone', { list: 'zones', hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.` })}`
-      : html`${field('seconds', 'Interval (seconds)', { type: 'number', step: 'any', pointer: '/everyMs', hint: `Runs every ${duration(values.seconds * 1000)}.` })}`}
-    ${field('missed', 'Runs missed during an outage', { as: 'select', children: choice([['one', 'Run once'], ['all', 'Run all'], ['skip', 'Skip']]) })}
-    ${field('overlap', 'If the previous job is unfinished', { as: 'select', children: choice([['allow', 'Enqueue anyway'], ['skip', 'Skip this run']]) })}
-    ${field('payload', 'Payload (JSON)', { as: 'textarea', rows: 4, spellcheck: false, pointer: '/job/payload', hint: 'Optional. Passed to the worker.' })}`;
+        ${field('cron', 'Cron expression', {
+          placeholder: '0 3 * * *',
+          hint: 'Minute, hour, day of month, month, day of week. For example, 0 3 * * * runs daily at 03:00.',
+        })}
+        ${field('timeZone', 'Time zone', {
+          list: 'zones', hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.`,
+        })}`
+      : html`${field('seconds', 'Interval (seconds)', {
+        type: 'number', step: 'any', pointer: '/everyMs', hint: `Runs every ${duration(values.seconds * 1000)}.`,
+      })}`}
+    ${field('missed', 'Runs missed during an outage', {
+      as: 'select', children: choice([['one', 'Run once'], ['all', 'Run all'], ['skip', 'Skip']]),
+    })}
+    ${field('overlap', 'If the previous job is unfinished', {
+      as: 'select', children: choice([['allow', 'Enqueue anyway'], ['skip', 'Skip this run']]),
+    })}
+    ${field('payload', 'Payload (JSON)', {
+      as: 'textarea', rows: 4, spellcheck: false, pointer: '/job/payload', hint: 'Optional. Passed to the worker.',
+    })}`;
   const isElsewhere = error && !(error.errors.length > 0 && error.errors.every((one) => shown.includes(one.pointer)));
   return html`
     <${Dialog} title=${schedule ? `Edit ${schedule.name}` : 'New schedule'} close=${close}>
       <form class="fields" onSubmit=${save}>
         ${fields}
         <datalist id="zones">${zones.map((zone) => html`<option key=${zone} value=${zone} />`)}</datalist>
-        <datalist id="queues">${(now?.queues ?? []).map((queue) => html`<option key=${queue.name} value=${queue.name} />`)}</datalist>
+        <datalist id="queues">${(now?.queues ?? []).map((queue) => html`<option key=${queue.name}
+          value=${queue.name} />`)}</datalist>
         ${isElsewhere && html`<${Failure} error=${error} isForm />`}
-        <div class="buttons"><button type="button" onClick=${close}>Cancel</button><button class="main" disabled=${busy}>Save</button></div>
+        <div class="buttons"><button type="button" onClick=${close}>Cancel</button><button class="main"
+          disabled=${busy}>Save</button></div>
       </form>
     <//>`;
 }

@@ -11,7 +11,8 @@ export const nodes = (members) => list.format(members.map((member) => `node ${me
  * Whether a member is responsive. A hung member stays connected but sends nothing, which only the leader can detect because only
  * the leader receives messages from every member.
  */
-export const isResponsive = (shard, member) => member.reachable && !(shard.role === 'leader' && member.lagMs > unresponsiveAfterMs);
+export const isResponsive = (shard, member) =>
+  member.reachable && !(shard.role === 'leader' && member.lagMs > unresponsiveAfterMs);
 
 /** Returns { title, advice, bad } for each problem. A problem that affects several shards is listed once. */
 export function troubles(cluster) {
@@ -25,7 +26,9 @@ export function troubles(cluster) {
   }
   const days = Math.floor((new Date(cluster.peerCertificateExpiresAt) - Date.now()) / dayMs); // NaN if there is no certificate
   if (days < 30) {
-    add(days < 0 ? `The certificate of node ${cluster.nodeId} has expired.` : `The certificate of node ${cluster.nodeId} expires in ${days === 1 ? 'a day' : `${days} days`}.`,
+    add(days < 0
+      ? `The certificate of node ${cluster.nodeId} has expired.`
+      : `The certificate of node ${cluster.nodeId} expires in ${days === 1 ? 'a day' : `${days} days`}.`,
       'Other nodes reject connections with an expired certificate. '
       + 'Replace the files in the PeerTls setting. They are reloaded automatically.', days < 7);
   }
@@ -54,14 +57,16 @@ function availabilityProblems(shard, scope, here) {
   const start = `Restart ${nodes(unresponsive)}, or restore the network between the nodes.`;
   if (spare < 0) {
     return [[`Quorum lost: ${nodes(unresponsive)} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. Acknowledged writes are safe.`]];
+      `${start} Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. `
+        + 'Acknowledged writes are safe.']];
   }
   const found = [];
   if (shard.leader === null) found.push([`There is no leader for ${scope}.`,
     'An election normally takes about a second. If this persists, check the node logs.']);
   if (unresponsive.length > 0) {
     found.push([`${nodes(unresponsive).replace('n', 'N')} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Catch-up is automatic. The other nodes continue to serve requests${spare === 0 ? ', but one more failure will make the cluster unavailable' : ''}.`]);
+      `${start} Catch-up is automatic. The other nodes continue to serve requests`
+        + `${spare === 0 ? ', but one more failure will make the cluster unavailable' : ''}.`]);
   }
   const learners = shard.members.filter((member) => member.role === 'learner');
   if (learners.length > 0) found.push([`${nodes(learners).replace('n', 'N')} ${learners.length > 1 ? 'are' : 'is'} catching up.`,
@@ -72,7 +77,8 @@ function availabilityProblems(shard, scope, here) {
 /** Reports the data that this node is recovering from its peers. */
 function recoveryProblems(shard, here) {
   const found = [];
-  const pages = ({ from, pagesDone, pagesNeeded }) => `${from ? ` from node ${from}` : ''}: ${count(pagesDone)} of ${count(pagesNeeded)} pages`;
+  const pages = ({ from, pagesDone, pagesNeeded }) =>
+    `${from ? ` from node ${from}` : ''}: ${count(pagesDone)} of ${count(pagesNeeded)} pages`;
   if (shard.transfer) {
     found.push([`${here} is fetching a checkpoint.`, shard.transfer.phase === 'noSpace'
       ? 'There is not enough disk space. Free up space and the transfer will restart automatically.'
@@ -81,7 +87,7 @@ function recoveryProblems(shard, here) {
   }
   if (shard.repair) found.push([`${here} is repairing corrupted pages.`,
     `Received${pages(shard.repair)}. If this happens again, replace the node's disk.`]);
-  if (shard.lacksLog) found.push([`${here} lost part of its log to corruption.`,
+  if (shard.logIncomplete) found.push([`${here} lost part of its log to corruption.`,
     'It cannot lead until it recovers the entries from its peers. If there is no leader, start the node that is down.']);
   return found;
 }

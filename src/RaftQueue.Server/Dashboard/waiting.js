@@ -9,16 +9,28 @@ const longWaitMs = 10_000;
  * Returns the reason as a short label and as a sentence, or null if there is no problem. `queue` must come from the latest
  * sample, which includes the completion rates.
  */
-export function whyWaiting({ name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, heldBy, succeeded, failed }) {
+export function whyWaiting({
+  name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, heldBy, succeeded, failed,
+}) {
   if (counts.ready === 0) return null;
   if (paused) return { short: 'queue paused', text: 'The queue is paused.' };
-  if (concurrency && counts.leased >= concurrency) return { short: 'limit reached', text: `The queue has reached its concurrency limit of ${plural(concurrency, 'job')}.` };
-  if (heldBy?.length) return { short: `limit ${heldBy[0].limit}`, text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' ') };
+  if (concurrency && counts.leased >= concurrency) {
+    return { short: 'limit reached', text: `The queue has reached its concurrency limit of ${plural(concurrency, 'job')}.` };
+  }
+  if (heldBy?.length) return {
+    short: `limit ${heldBy[0].limit}`,
+    text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' '),
+  };
   if (oldestReadyAgeMs < longWaitMs) return null;
   if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
-    return { short: 'no worker', text: 'No worker appears to be processing this queue. Start one with:', command: `raftqueue work ${name} -- …` };
+    return {
+      short: 'no worker', text: 'No worker appears to be processing this queue. Start one with:',
+      command: `raftqueue work ${name} -- …`,
+    };
   }
-  if (rate) return { short: 'rate limit', text: `The queue is rate limited to ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}.` };
+  if (rate) return {
+    short: 'rate limit', text: `The queue is rate limited to ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}.`,
+  };
   return counts.leased > 0 ? { short: 'workers busy', text: 'All workers for this queue are busy.' } : null;
 }
 
@@ -32,5 +44,7 @@ export function WhyWaiting({ queue, limit, isShort }) {
   const ofQueue = useWhyWaiting(queue);
   const why = limit ? { short: `limit ${limit}`, text: `Waiting for a permit from the limit ${limit}.` } : ofQueue;
   if (!why) return null;
-  return isShort ? html`<small title=${why.text}>${why.short}</small>` : html`<span>${why.text} ${why.command && html`<code>${why.command}</code>`}</span>`;
+  return isShort
+    ? html`<small title=${why.text}>${why.short}</small>`
+    : html`<span>${why.text} ${why.command && html`<code>${why.command}</code>`}</span>`;
 }

@@ -82,7 +82,7 @@ internal static class BackupEndpoints
             return failure switch
             {
                 NotAppliedReason.None => null,
-                NotAppliedReason.CannotAnswer => NoBackup,
+                NotAppliedReason.CannotRespond => NoBackup,
                 _ => Outcomes.NotApplied(failure),
             };
         }

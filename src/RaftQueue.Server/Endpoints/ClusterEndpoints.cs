@@ -80,7 +80,7 @@ internal static class ClusterEndpoints
                 : null,
             pages = Describe(shard.Pages, shard.Checkpoint),
             idempotencyKeys = shard.IdempotencyKeys.Count,
-            maxIdempotencyKeys = shard.IdempotencyKeys.Most,
+            maxIdempotencyKeys = shard.IdempotencyKeys.Max,
             members = shard.Members.Select(static member => new
             {
                 id = member.Id.Value,
@@ -112,7 +112,7 @@ internal static class ClusterEndpoints
                     bytes = repair.Bytes,
                 },
             inDoubt = shard.IsStateUnconfirmed ? true : (bool?)null,
-            lacksLog = shard.LacksLog ? true : (bool?)null,
+            logIncomplete = shard.IsLogIncomplete ? true : (bool?)null,
         };
 
     private static object Describe(PageCounters pages, CheckpointStatus checkpoint) =>

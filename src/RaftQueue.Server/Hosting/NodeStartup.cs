@@ -48,7 +48,7 @@ internal static class NodeStartup
                     ListenAddress = options.Peer,
                     Tls = options.PeerTls is { } certificate ? () => certificate.Tls : null,
                     Secret = options.ClusterSecret,
-                    OnBug = failed,
+                    OnUnexpectedError = failed,
                 }
             )
             {

@@ -43,108 +43,146 @@ internal static class NodeMetrics
             "Duration of the longest loop iteration in the last minute."
         );
 
-        Gauge(
+        var shards = new ShardInstruments(meter, status);
+        AddReplicationMetrics(shards);
+        AddRepairAndTransferMetrics(shards);
+        AddStorageMetrics(shards);
+    }
+
+    private static void AddReplicationMetrics(ShardInstruments shards)
+    {
+        shards.Gauge(
             "raftqueue.shard.leader",
             null,
             shard => shard.Role == "leader" ? 1 : 0,
             "1 if this node is the leader of the shard."
         );
-        Gauge("raftqueue.shard.commit_index", null, shard => shard.CommitIndex.Value, "Highest log index known to be committed.");
-        Gauge(
+        shards.Gauge(
+            "raftqueue.shard.commit_index",
+            null,
+            shard => shard.CommitIndex.Value,
+            "Highest log index known to be committed."
+        );
+        shards.Gauge(
             "raftqueue.shard.applied_index",
             null,
             shard => shard.AppliedIndex.Value,
             "Highest log index applied to the state."
         );
-        Gauge(
+        shards.Gauge(
             "raftqueue.shard.in_doubt",
             null,
             shard => shard.IsStateUnconfirmed ? 1 : 0,
             "1 while this node's state differs from a voter's and no majority is known to agree on one state. "
                 + "No requests are served."
         );
+    }
 
-        Gauge(
+    private static void AddRepairAndTransferMetrics(ShardInstruments shards)
+    {
+        shards.Gauge(
             "raftqueue.corrupt_pages",
             "{page}",
             shard => shard.Repair is { } repair ? repair.PagesNeeded - repair.PagesDone : 0,
             "Corrupt pages in this node's state that are not yet repaired."
         );
-        Counter(
+        shards.Counter(
             "raftqueue.repaired_pages",
             "{page}",
             shard => shard.Checkpoint.RepairedPages,
             "Corrupt pages repaired with copies from other nodes."
         );
-        Gauge(
+        shards.Gauge(
             "raftqueue.transfer.pages_needed",
             "{page}",
             shard => shard.Transfer?.PagesNeeded ?? 0,
             "State pages that the current transfer must fetch from other nodes; 0 if no transfer is in progress."
         );
-        Gauge(
+        shards.Gauge(
             "raftqueue.transfer.pages_done",
             "{page}",
             shard => shard.Transfer?.PagesDone ?? 0,
             "State pages that the current transfer has fetched so far."
         );
-        Counter(
+        shards.Counter(
             "raftqueue.transfer.received",
             "By",
             shard => shard.Checkpoint.FetchedBytes,
             "Bytes fetched from other nodes by completed transfers."
         );
+    }
 
-        Gauge(
+    private static void AddStorageMetrics(ShardInstruments shards)
+    {
+        shards.Gauge(
             "raftqueue.pages.allocated",
             "{page}",
             shard => shard.Pages.AllocatedPages,
             "Number of 4 KiB pages allocated for the state."
         );
-        Gauge("raftqueue.pages.resident", "{page}", shard => shard.Pages.ResidentPages, "Number of state pages held in memory.");
-        Counter(
+        shards.Gauge(
+            "raftqueue.pages.resident",
+            "{page}",
+            shard => shard.Pages.ResidentPages,
+            "Number of state pages held in memory."
+        );
+        shards.Counter(
             "raftqueue.pages.read",
             "{page}",
             shard => shard.Pages.ColdReads,
             "Pages read from disk because they were not in memory."
         );
-        Gauge("raftqueue.idempotency_keys", "{key}", shard => shard.IdempotencyKeys.Count, "Number of stored idempotency keys.");
-        Gauge(
+        shards.Gauge(
+            "raftqueue.idempotency_keys",
+            "{key}",
+            shard => shard.IdempotencyKeys.Count,
+            "Number of stored idempotency keys."
+        );
+        shards.Gauge(
             "raftqueue.idempotency_keys_max",
             "{key}",
-            shard => shard.IdempotencyKeys.Most,
+            shard => shard.IdempotencyKeys.Max,
             "Maximum number of stored idempotency keys. Beyond it, the oldest keys are evicted."
         );
-        Gauge(
+        shards.Gauge(
             "raftqueue.checkpoint.index",
             null,
             shard => shard.Checkpoint.Index.Value,
             "Log index of the latest checkpoint that this node has written since it started."
         );
-        Gauge(
+        shards.Gauge(
             "raftqueue.checkpoint.duration",
             "s",
             shard => shard.Checkpoint.Microseconds / 1e6,
             "Time taken to write the latest checkpoint."
         );
-        Gauge("raftqueue.checkpoint.written", "By", shard => shard.Checkpoint.Bytes, "Bytes written for the latest checkpoint.");
-        Gauge(
+        shards.Gauge(
+            "raftqueue.checkpoint.written",
+            "By",
+            shard => shard.Checkpoint.Bytes,
+            "Bytes written for the latest checkpoint."
+        );
+        shards.Gauge(
             "raftqueue.checkpoint.file",
             "By",
             shard => shard.Checkpoint.FileBytes,
             "Size of the shard's checkpoint file on disk."
         );
-
-        void Gauge(string name, string? unit, Func<ShardStatus, double> value, string help) =>
-            meter.CreateObservableGauge(name, () => Each(value), unit, help);
-
-        void Counter(string name, string unit, Func<ShardStatus, double> value, string help) =>
-            meter.CreateObservableCounter(name, () => Each(value), unit, help);
-
-        IEnumerable<Measurement<double>> Each(Func<ShardStatus, double> value) =>
-            status().Shards.Select(shard => Of("shard", (int)shard.Id.Value, value(shard)));
     }
 
     private static Measurement<double> Of(string label, object labelValue, double value) =>
         new(value, new KeyValuePair<string, object?>(label, labelValue));
+
+    /// <summary>Creates instruments that report one measurement per shard.</summary>
+    private sealed class ShardInstruments(Meter meter, Func<NodeStatus> status)
+    {
+        public void Gauge(string name, string? unit, Func<ShardStatus, double> value, string help) =>
+            meter.CreateObservableGauge(name, () => Each(value), unit, help);
+
+        public void Counter(string name, string unit, Func<ShardStatus, double> value, string help) =>
+            meter.CreateObservableCounter(name, () => Each(value), unit, help);
+
+        private IEnumerable<Measurement<double>> Each(Func<ShardStatus, double> value) =>
+            status().Shards.Select(shard => Of("shard", (int)shard.Id.Value, value(shard)));
+    }
 }

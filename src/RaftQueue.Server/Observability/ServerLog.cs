@@ -57,8 +57,8 @@ internal static partial class ServerLog
     [LoggerMessage(7, LogLevel.Information, "Stopped")]
     public static partial void Stopped(ILogger logger);
 
-    [LoggerMessage(8, LogLevel.Critical, "The node stopped unexpectedly: {Why}")]
-    public static partial void NodeFailed(ILogger logger, Exception exception, string why);
+    [LoggerMessage(8, LogLevel.Critical, "The node stopped unexpectedly: {Reason}")]
+    public static partial void NodeFailed(ILogger logger, Exception exception, string reason);
 
     [LoggerMessage(9, LogLevel.Critical, "Loop {Loop} failed; exiting to avoid serving incorrect results")]
     public static partial void LoopFailed(ILogger logger, Exception exception, string loop);
@@ -78,9 +78,9 @@ internal static partial class ServerLog
     [LoggerMessage(
         14,
         LogLevel.Error,
-        "The PeerTls files changed but could not be loaded, so the previous certificate remains in use: {Why}"
+        "The PeerTls files changed but could not be loaded, so the previous certificate remains in use: {Reason}"
     )]
-    public static partial void CertificateNotRenewed(ILogger logger, string why);
+    public static partial void CertificateNotRenewed(ILogger logger, string reason);
 
     [LoggerMessage(
         15,

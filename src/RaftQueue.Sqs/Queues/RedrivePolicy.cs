@@ -34,13 +34,16 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
     }
 
     /// <summary>Returns the queue's redrive policy as JSON, or null if it has none.</summary>
-    public static string? Of(QueueState queue) =>
-        queue.Settings is { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives }
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $$"""{"deadLetterTargetArn":"{{QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue))}}","maxReceiveCount":{{maxReceives}}}"""
-            )
-            : null;
+    public static string? Of(QueueState queue)
+    {
+        if (queue.Settings is not { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives })
+            return null;
+        string arn = QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $$"""{"deadLetterTargetArn":"{{arn}}","maxReceiveCount":{{maxReceives}}}"""
+        );
+    }
 
     private static SqsException Invalid(string json) =>
         new(

@@ -267,7 +267,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             }
             catch (Exception exception)
             {
-                options.OnBug(exception);
+                options.OnUnexpectedError(exception);
                 return;
             }
         }

@@ -82,7 +82,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             }
             catch (Exception exception)
             {
-                options.OnBug(exception);
+                options.OnUnexpectedError(exception);
                 return;
             }
         }
@@ -142,7 +142,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception)
         {
-            options.OnBug(exception);
+            options.OnUnexpectedError(exception);
         }
         finally
         {

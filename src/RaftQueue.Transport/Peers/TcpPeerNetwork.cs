@@ -162,7 +162,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         }
         catch (Exception exception)
         {
-            _options.OnBug(exception);
+            _options.OnUnexpectedError(exception);
         }
 
         lock (_lock)

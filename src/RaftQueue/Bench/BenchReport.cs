@@ -114,7 +114,7 @@ internal sealed record BenchReport
                 residentBytes = server.ResidentBytes,
             }),
             ownCpuSeconds = OwnProcessorTime.TotalSeconds,
-            refused = Tally.Refused,
+            rejected = Tally.Refused,
             unknown = Tally.Unknown,
             failure = Tally.Failure,
         };

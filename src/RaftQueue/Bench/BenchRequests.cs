@@ -101,7 +101,8 @@ internal sealed class BenchRequests
             "/v1/leases",
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{{\"queues\":[\"{_options.Queue}\"],\"maxJobs\":{_options.Batch},\"leaseMs\":{LeaseMs},{howLong},\"worker\":\"bench\"}}"
+                $"{{\"queues\":[\"{_options.Queue}\"],\"maxJobs\":{_options.Batch},"
+                    + $"\"leaseMs\":{LeaseMs},{howLong},\"worker\":\"bench\"}}"
             )
         );
 

@@ -38,7 +38,7 @@ internal static class CheckCommand
             Report("note", note, json);
         foreach (string problem in report.Problems)
             Report("problem", problem, json);
-        Report("result", report.IsHealthy ? "sound" : Words.Count(report.Problems.Count, "problem"), json);
+        Report("result", report.IsHealthy ? "ok" : Words.Count(report.Problems.Count, "problem"), json);
         return report.IsHealthy ? ExitCode.Success : ExitCode.Failed;
     }
 
@@ -52,7 +52,7 @@ internal static class CheckCommand
                 $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}",
                 json
             );
-            Report("result", "sound", json);
+            Report("result", "ok", json);
             return ExitCode.Success;
         }
         catch (BackupCorruptException corrupt)

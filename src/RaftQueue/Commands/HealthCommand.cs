@@ -37,11 +37,11 @@ internal static class HealthCommand
                 using HttpClient http = Connect(access.Authorities(parsed));
                 if (access.Token(parsed) is { } token)
                     http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
-                (bool isReady, string answer) = await ProbeAsync(http, address);
+                (bool isReady, string message) = await ProbeAsync(http, address);
                 if (parsed.GetValue(json))
-                    JsonLine.Write(new { ready = isReady, answer });
+                    JsonLine.Write(new { ready = isReady, message });
                 else
-                    Console.Out.WriteLine(answer);
+                    Console.Out.WriteLine(message);
                 return isReady ? ExitCode.Success : ExitCode.Failed;
             }
         );
@@ -52,7 +52,7 @@ internal static class HealthCommand
         new(ApiClient.CreateDefaultHandler(authorities)) { Timeout = TimeSpan.FromSeconds(2) };
 
     /// <summary>Returns whether the node reports that it is ready, and a description of the result.</summary>
-    public static async Task<(bool IsReady, string Answer)> ProbeAsync(HttpClient http, Uri address)
+    public static async Task<(bool IsReady, string Message)> ProbeAsync(HttpClient http, Uri address)
     {
         try
         {
@@ -60,11 +60,8 @@ internal static class HealthCommand
             using HttpResponseMessage response = await http.GetAsync(target);
             if (response.IsSuccessStatusCode)
                 return (true, "ready");
-            return (
-                false,
-                $"not ready: "
-                    + $"{(int)response.StatusCode}{(response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "")}"
-            );
+            string hint = response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "";
+            return (false, $"not ready: {(int)response.StatusCode}{hint}");
         }
         catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {

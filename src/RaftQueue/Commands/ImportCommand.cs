@@ -80,7 +80,7 @@ internal static class ImportCommand
                 throw new UsageException($"{source} jobs have no ids, so they can only be moved, not copied; use --delete.");
             if (!parsed.GetValue(Force) && await importer.FindWorkerAsync() is { } worker)
                 return ExitCode.Fail(
-                    $"{worker} is still at work and would process the same jobs. Stop all {source} workers first, "
+                    $"{worker} is still running and would process the same jobs. Stop all {source} workers first, "
                         + $"or use --force if it is dead."
                 );
         }
@@ -99,7 +99,7 @@ internal static class ImportCommand
 
     private static int Report(IReadOnlyDictionary<string, QueueTally> queues, ImportOptions options, bool json)
     {
-        var table = new TextTable("QUEUE", "WAITING", "SCHEDULED", "RETRYING", "DEAD", "SCHEDULES", "HERE BEFORE", "NOT MOVED");
+        var table = new TextTable("QUEUE", "WAITING", "SCHEDULED", "RETRYING", "DEAD", "SCHEDULES", "ALREADY IMPORTED", "NOT MOVED");
         foreach ((string queue, QueueTally tally) in queues)
         {
             long staying = tally.Skipped.Values.Sum(static jobs => jobs.Count);
@@ -121,7 +121,7 @@ internal static class ImportCommand
                         retrying = tally[JobKind.Retrying],
                         dead = tally[JobKind.Dead],
                         schedules = tally.Schedules,
-                        hereBefore = tally.AlreadyImported,
+                        alreadyImported = tally.AlreadyImported,
                         notMoved = reasons,
                     }
                 );

@@ -14,7 +14,7 @@ namespace RaftQueue.Commands;
 internal static unsafe partial class SelfRestart
 {
     /// <summary>Passes the time of the restart to the new process, in Unix seconds.</summary>
-    private const string Variable = "RAFTQUEUE_STARTED_AGAIN";
+    private const string Variable = "RAFTQUEUE_RESTARTED";
 
     /// <summary>
     /// The minimum time between restarts. If a node fails again sooner, restarting does not help and an operator has to

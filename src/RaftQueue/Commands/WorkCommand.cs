@@ -100,10 +100,10 @@ internal static class WorkCommand
             options = options with { Name = name };
         PrintIfInteractive($"waiting for jobs in {string.Join(", ", options.Queues)}; press Ctrl-C to stop");
         await new Worker(run.Client, options, jobs.HandleAsync).RunAsync(signals.Stop, abort.Token);
-        PrintIfInteractive($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.HandedBack} handed back");
+        PrintIfInteractive($"{jobs.Succeeded} succeeded, {jobs.Failed} failed, {jobs.Released} released");
         if (jobs.CannotStart is { } reason)
             return ExitCode.Fail(reason);
-        return parsed.GetValue(Once) && jobs.Failed + jobs.HandedBack > 0 ? ExitCode.Failed : ExitCode.Success;
+        return parsed.GetValue(Once) && jobs.Failed + jobs.Released > 0 ? ExitCode.Failed : ExitCode.Success;
     }
 
     /// <summary>Prints a message only on a terminal. A log already has one line per job and needs nothing else.</summary>

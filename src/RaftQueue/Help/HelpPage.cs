@@ -10,7 +10,8 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
     private const string WorkRemarks = """
         Payload:
           COMMAND receives the payload on its standard input: a string as plain text, and any other JSON value as JSON.
-          The payload also replaces {} in each ARG. Never put {} in the script of 'sh -c': a payload could then run shell commands.
+          The payload also replaces {} in each ARG.
+          Never put {} in the script of 'sh -c': a payload could then run shell commands.
           RAFTQUEUE_JOB_ID, RAFTQUEUE_ATTEMPT and RAFTQUEUE_FENCE are set, and also RAFTQUEUE_SCHEDULED_FOR for a schedule's job.
 
         Outcome:

@@ -18,9 +18,10 @@ internal static class ParseErrorReporter
         {
             // Report only the first unknown word, because it is usually the reason why the rest is unknown.
             string[] suggestions = Suggestions(parsed);
+            string alternatives = string.Join(" or ", suggestions.Select(name => $"'{name}'"));
+            string hint = suggestions.Length > 0 ? $" Did you mean {alternatives}?" : "";
             Colored.WriteError(
-                $"unknown command or option '{DatabaseAddress.WithoutPasswords(unknown[0])}' for "
-                    + $"'{command}'.{(suggestions.Length > 0 ? $" Did you mean {string.Join(" or ", suggestions.Select(name => $"'{name}'"))}?" : "")}"
+                $"unknown command or option '{DatabaseAddress.WithoutPasswords(unknown[0])}' for '{command}'.{hint}"
             );
         }
         else if (parsed is { CommandResult.Command: RootCommand, Tokens.Count: 0 })

@@ -26,7 +26,7 @@ internal sealed class WorkRun(
     public int Failed;
 
     /// <summary>The number of jobs returned to the queue as if they had not been leased.</summary>
-    public int HandedBack;
+    public int Released;
 
     /// <summary>The number of commands that are currently running.</summary>
     public int Running;
@@ -66,13 +66,13 @@ internal sealed class WorkRun(
         string word = result.Status switch
         {
             LeaseStatus.Ok => outcome.IsSuccess ? "succeeded"
-            : outcome.IsRelease ? "handed back"
+            : outcome.IsRelease ? "released"
             : "failed",
             LeaseStatus.LeaseLost => "lease lost",
-            LeaseStatus.Invalid => $"refused: {result.Detail}",
+            LeaseStatus.Invalid => $"rejected: {result.Detail}",
             _ => "outcome unknown",
         };
-        Interlocked.Increment(ref word == "succeeded" ? ref Succeeded : ref word == "handed back" ? ref HandedBack : ref Failed);
+        Interlocked.Increment(ref word == "succeeded" ? ref Succeeded : ref word == "released" ? ref Released : ref Failed);
         string? error = outcome.ErrorMessage;
         if (json)
             JsonLine.Write(

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
@@ -105,76 +104,32 @@ public sealed partial class ModelRun : IDisposable
             _now += step.LaterMs;
         }
 
-        var choices = new Choices(step.Seed);
-        switch (step.Verb)
+        Action<Choices> run = step.Verb switch
         {
-            case 0 or 1 or 2:
-                Enqueue(choices);
-                break;
-            case 3 or 4 or 5:
-                Lease(choices);
-                break;
-            case 6:
-                Ack(choices);
-                break;
-            case 7:
-                Nack(choices);
-                break;
-            case 8:
-                Extend(choices);
-                break;
-            case 9:
-                Release(choices);
-                break;
-            case 10:
-                Reschedule(choices);
-                break;
-            case 11:
-                Cancel(choices);
-                break;
-            case 12:
-                PutQueue(choices);
-                break;
-            case 13:
-                Revoke(choices);
-                break;
-            case 14:
-                ResendLast();
-                break;
-            case 15:
-                PurgeOrRedrive(choices);
-                break;
-            case 16:
-                Retry(choices);
-                break;
-            case 17:
-                Bulk(choices);
-                break;
-            case 18 or 19:
-                Change(choices);
-                break;
-            case 20 or 21:
-                Schedule(choices);
-                break;
-            case 22:
-                Pause(choices);
-                break;
-            case 23:
-                DeleteQueue(choices);
-                break;
-            case 25 or 26:
-                Move(choices);
-                break;
-            case 27:
-                ReceiveFromOtherShard(choices);
-                break;
-            case 28 when _hasLimits:
-                PutLimit(choices);
-                break;
-            default:
-                Add(CommandType.Tick, Bodies.Empty(), () => ResultText.Head(ResultCode.Ok, false, _index));
-                break;
-        }
+            0 or 1 or 2 => Enqueue,
+            3 or 4 or 5 => Lease,
+            6 => Ack,
+            7 => Nack,
+            8 => Extend,
+            9 => Release,
+            10 => Reschedule,
+            11 => Cancel,
+            12 => PutQueue,
+            13 => Revoke,
+            14 => _ => ResendLast(),
+            15 => PurgeOrRedrive,
+            16 => Retry,
+            17 => Bulk,
+            18 or 19 => Change,
+            20 or 21 => Schedule,
+            22 => Pause,
+            23 => DeleteQueue,
+            25 or 26 => Move,
+            27 => ReceiveFromOtherShard,
+            28 when _hasLimits => PutLimit,
+            _ => _ => Add(CommandType.Tick, Bodies.Empty(), () => ResultText.Head(ResultCode.Ok, false, _index)),
+        };
+        run(new Choices(step.Seed));
     }
 
     /// <summary>Enqueues enough long-delayed jobs into one queue that operations on it span many entries.</summary>
@@ -459,91 +414,6 @@ public sealed partial class ModelRun : IDisposable
         );
     }
 
-    private void PutQueue(Choices choices)
-    {
-        string queue = choices.OneIn(8) ? choices.Of(QueueNames) : choices.Of("a", "b");
-        var patch = new SettingsPatch
-        {
-            ReplaceAll = choices.OneIn(3),
-            KeepFinished = (choices.OneIn(3), choices.Of<long?>(null, 0, 2)),
-            UniqueBy = (choices.OneIn(4), choices.OneIn(2)),
-            Limits = Limits(choices),
-            DefaultsNil = choices.OneIn(10),
-            Defaults =
-            [
-                .. ModelSettings
-                    .DefaultNames.Where(_ => choices.OneIn(6))
-                    .Select(name => (name, choices.OneIn(3) ? null : (long?)choices.Of(1, 2, 3))),
-            ],
-        };
-        if (patch.DefaultsNil)
-            patch = patch with { Defaults = [] };
-        else
-            patch = patch with { OtherDefaults = OtherDefaults(choices) };
-        Put(queue, patch);
-    }
-
-    private static List<(string Name, object? Value)> Limits(Choices choices)
-    {
-        var limits = new List<(string, object?)>();
-        if (choices.OneIn(3))
-            limits.Add(("concurrency", choices.Of<object?>(null, 1L, 2L)));
-        if (choices.OneIn(3))
-            limits.Add(("groupConcurrency", choices.Of<object?>(null, 2L, 3L)));
-        if (choices.OneIn(3))
-            limits.Add(("deadLetterQueue", choices.Of<object?>(null, "b", "c", "c")));
-        if (choices.OneIn(4))
-            limits.Add(("maxJobs", choices.Of<object?>(null, 2L, 6L)));
-        if (choices.OneIn(6))
-            limits.Add(("onFull", choices.Of<object?>(null, "reject", "wait")));
-        if (choices.OneIn(3))
-        {
-            var rate = new ModelMap { ["permits"] = (long)choices.Of(1, 2, 3), ["perMs"] = (long)choices.Of(1, 70, 1_000) };
-            if (choices.OneIn(2))
-                rate.Set("burst", choices.Of<object?>(null, 1L, 5L));
-            limits.Add(("rate", choices.OneIn(3) ? null : rate));
-        }
-
-        return limits;
-    }
-
-    private List<(string Name, object? Value)> OtherDefaults(Choices choices)
-    {
-        var defaults = new List<(string, object?)>();
-        if (_hasLimits && choices.OneIn(2))
-            defaults.Add(("limits", choices.OneIn(3) ? null : SomeLimits(choices)));
-        if (choices.OneIn(6))
-            defaults.Add(("type", choices.Of(null, "a type")));
-        if (choices.OneIn(6))
-            defaults.Add(("group", choices.Of(null, "g", "g")));
-        if (choices.OneIn(6))
-            defaults.Add(("contentType", choices.Of(null, "text/x")));
-        if (choices.OneIn(6))
-            defaults.Add(("tags", choices.Of(null, [], new[] { "t", "u" })));
-        if (choices.OneIn(6))
-            defaults.Add(
-                ("headers", choices.OneIn(3) ? null : new ModelMap { [choices.Of("h", "i")] = choices.Of(null, "1", "2") })
-            );
-        if (choices.OneIn(6))
-        {
-            var retry = new ModelMap
-            {
-                ["backoff"] = choices.Of(null, "fixed", "linear"),
-                ["baseMs"] = choices.Of<object?>(null, 70L, 300L),
-            };
-            if (choices.OneIn(2))
-                retry.Set("jitterPpm", choices.Of<object?>(null, 0L, 900_000L));
-            defaults.Add(("retry", choices.OneIn(3) ? null : retry));
-        }
-
-        return defaults;
-    }
-
-    private void Put(string queue, SettingsPatch patch) =>
-        Add(CommandType.PutQueue, Bodies.PutQueue(queue, patch.ReplaceAll, patch.Write), () =>
-            _model.PutQueue(queue, patch.ReplaceAll, patch.ToMap())
-        );
-
     /// <summary>Resends the last request, as a node does if it does not know that the request was applied.</summary>
     private void ResendLast()
     {
@@ -616,114 +486,5 @@ public sealed partial class ModelRun : IDisposable
             "/data/checkpoint",
             new CheckpointOptions { ExtentBytes = 64 * 4096, SliceBytes = 4096 }
         );
-    }
-
-    private void Compare((Command Command, Func<string> Expected, bool Single) pending, byte[] result)
-    {
-        var ids = new List<JobId>();
-        string actual = ResultText.Of(pending.Command.Type, pending.Single, result, ids, _tokens);
-        string expected = pending.Expected();
-        _model.FireDueTimers();
-        _timeline.Add($"{_now} {pending.Command.Type}: {expected}");
-        Assert.Equal(expected, actual);
-        foreach (JobId id in ids)
-            _ids[id.Sequence] = id;
-        if (ResultText.OperationOf(pending.Command.Type, result) is { } operation)
-            _operations.Add(operation);
-    }
-
-    private void CompareState()
-    {
-        foreach (ModelJob job in _model.Jobs)
-        {
-            string? expected = _model.Find(job.Sequence)?.Snapshot(withPayload: true).ToString();
-            Assert.Equal(expected, _local.Job(_ids[job.Sequence]));
-            Assert.Equal(
-                expected is not null && job.State.IsFinished(),
-                _local.Store.IsFinished(_ids[job.Sequence], out bool exists)
-            );
-            Assert.Equal(expected is not null, exists);
-        }
-
-        foreach (string name in QueueNames)
-            Assert.Equal(_model.Queue(name) is { } queue ? _model.TextOf(queue) : null, _local.Queue(name));
-        foreach (OperationId id in _operations)
-            Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
-        Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
-        CompareNextDue();
-        AssertSamePages(_local, _follower);
-    }
-
-    private void Tick()
-    {
-        Add(CommandType.Tick, Bodies.Empty(), () => ResultText.Head(ResultCode.Ok, false, _index));
-        Flush();
-    }
-
-    /// <summary>
-    /// Waits until no operation could retry a job, cancels all jobs, lets all timers expire, and checks that nothing has leaked.
-    /// </summary>
-    private void DrainAndCheckForLeaks()
-    {
-        DeleteSchedules();
-        while (_local.Store.HasDueWork)
-            Tick();
-        foreach (ModelQueue queue in _model.Queues)
-        {
-            Put(queue.Name, new SettingsPatch { ReplaceAll = true });
-        }
-
-        DeleteLimits();
-        Flush();
-        DrainShardMessages();
-        foreach (JobId id in _ids.Values)
-            Add(CommandType.Cancel, Bodies.CancelOrRetry(id), () => _model.Cancel(id.Sequence, null));
-        Flush();
-        DrainShardMessages();
-        for (int i = 0; i < 4 || _local.Store.HasDueWork; i++)
-        {
-            _now += 100_000; // Leases expire, and finished jobs and operations are removed.
-            DrainShardMessages();
-        }
-
-        BulkChecker.CheckOrderAndPace(_model.AllOperations, _index, queueCount: QueueNames.Length);
-        Assert.Equal(long.MaxValue, _local.Store.NextDueMs);
-        Assert.Equal(0, _local.Store.JobCount);
-        using var fresh = new Replica();
-        var commands = _model
-            .Queues.Select(
-                (queue, i) =>
-                    new Command(
-                        CommandType.PutQueue,
-                        Replica.Local,
-                        (ulong)i + 1,
-                        Bodies.PutQueue(queue.Name, true, new SettingsPatch().Write)
-                    )
-            )
-            .ToList();
-        if (commands.Count == 0)
-            commands.Add(new Command(CommandType.PutQueue, Replica.Local, 1, [0xc0]));
-        fresh.Apply(Entries.Build(1, 1, commands));
-        long marked = _number > 1 && _model.Queues.Any() ? 0 : 2;
-        long receipts = _model.HasReceipts ? 6 : 0; // Two pages each for the receipts' trees, records and results.
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were leaked");
-    }
-
-    public static void AssertSamePages(Replica one, Replica other)
-    {
-        Assert.Equal(one.Store.StateHash, other.Store.StateHash);
-        Assert.Equal(one.Pages.AllocatedPages, other.Pages.AllocatedPages);
-        long end = one.Pages.AllocatedPages + one.Pages.FreePages;
-        for (uint number = 1; number <= end; number++)
-        {
-            var page = new PageNumber(number);
-            Assert.Equal(one.Pages.IsAllocated(page), other.Pages.IsAllocated(page));
-            if (!one.Pages.IsAllocated(page))
-                continue;
-            using PageHandle left = one.Pages.Pin(page, PageIntent.Read);
-            using PageHandle right = other.Pages.Pin(page, PageIntent.Read);
-            if (!left.Read.SequenceEqual(right.Read))
-                Assert.Fail($"page {number} differs");
-        }
     }
 }

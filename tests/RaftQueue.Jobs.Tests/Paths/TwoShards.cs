@@ -42,7 +42,7 @@ internal sealed class TwoShards : IDisposable
     public List<LeaseToken> Lease(string queue, long leaseMs = 60_000, long pullAheadMs = 0) =>
         ShardOf(queue).Lease(queue, maxJobs: 10, leaseMs, pullAheadMs);
 
-    public JobShot Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
+    public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
 
     public void Advance(long milliseconds)
     {

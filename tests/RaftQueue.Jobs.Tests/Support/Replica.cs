@@ -84,7 +84,7 @@ public sealed class Replica : IDisposable
     public string? Job(JobId id) => Snapshot(id)?.ToString();
 
     /// <summary>Returns a snapshot of the job, or null if it does not exist.</summary>
-    public JobShot? Snapshot(JobId id)
+    public JobDetails? Snapshot(JobId id)
     {
         using var buffer = new PooledBuffer();
         if (!Store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)))

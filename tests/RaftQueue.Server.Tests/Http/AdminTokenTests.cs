@@ -132,7 +132,10 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
     {
         using RawConnection connection = await RawConnection.OpenAsync(locked.Node.Host.Address);
         await connection.SendAsync(
-            "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 5000000\r\n\r\n"u8.ToArray()
+            (
+                "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\n"u8
+                + "Content-Type: application/json\r\nContent-Length: 5000000\r\n\r\n"u8
+            ).ToArray()
         );
         Assert.StartsWith("HTTP/1.1 401", await connection.ReceiveAsync(), StringComparison.Ordinal);
     }

@@ -385,7 +385,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     {
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);
         await connection.SendAsync(
-            "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 20000000\r\n\r\n{"u8.ToArray()
+            (
+                "POST /v1/queues/q/jobs HTTP/1.1\r\nHost: localhost\r\n"u8
+                + "Content-Type: application/json\r\nContent-Length: 20000000\r\n\r\n{"u8
+            ).ToArray()
         );
         string reply = await connection.ReceiveAsync();
         Assert.StartsWith("HTTP/1.1 413", reply, StringComparison.Ordinal);

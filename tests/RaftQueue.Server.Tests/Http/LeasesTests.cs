@@ -230,12 +230,17 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
         Reply released = await node.Http.GetReplyAsync($"/v1/jobs/{ids[4]}");
         Assert.Equal(("ready", 0), (released.Json["state"]!.GetValue<string>(), released.Json["attempt"]!.GetValue<int>()));
 
+        await AssertRescheduleAsync(tokens[5], ids[5]);
+    }
+
+    private async Task AssertRescheduleAsync(string token, string id)
+    {
         Reply again = await VerbAsync(
             "reschedule",
-            $$"""{"reschedules":[{"token":"{{tokens[5]}}","delayMs":60000,"payload":[ 2 ],"priority":4}]}"""
+            $$"""{"reschedules":[{"token":"{{token}}","delayMs":60000,"payload":[ 2 ],"priority":4}]}"""
         );
         Assert.Equal(["ok"], Statuses(again));
-        Reply moved = await node.Http.GetReplyAsync($"/v1/jobs/{ids[5]}");
+        Reply moved = await node.Http.GetReplyAsync($"/v1/jobs/{id}");
         Assert.Equal(
             ("scheduled", 1, 0, 4),
             (

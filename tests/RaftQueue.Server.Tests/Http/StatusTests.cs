@@ -18,7 +18,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         var repair = new RepairStatus("fetching", new NodeId(3), 7, 9, 28_672);
         JsonNode shard = Cluster(Status(repair, inDoubt: true))["shards"]![0]!;
         Assert.True(shard["inDoubt"]!.GetValue<bool>());
-        Assert.True(shard["lacksLog"]!.GetValue<bool>());
+        Assert.True(shard["logIncomplete"]!.GetValue<bool>());
         Assert.Equal(
             """{"phase":"fetching","from":3,"pagesDone":7,"pagesNeeded":9,"bytes":28672}""",
             shard["repair"]!.ToJsonString()
@@ -28,7 +28,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         JsonNode waiting = Cluster(Status(repair with { Phase = "waiting", From = NodeId.None }, inDoubt: false))["shards"]![0]!;
         Assert.Equal("""{"phase":"waiting","pagesDone":7,"pagesNeeded":9,"bytes":28672}""", waiting["repair"]!.ToJsonString());
         Assert.Null(waiting["inDoubt"]);
-        Assert.Null(waiting["lacksLog"]);
+        Assert.Null(waiting["logIncomplete"]);
         Assert.Null(Cluster(Status(null, inDoubt: false))["shards"]![0]!["repair"]);
     }
 
@@ -128,7 +128,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
                     null,
                     repair,
                     inDoubt,
-                    LacksLog: inDoubt
+                    IsLogIncomplete: inDoubt
                 ),
             ],
             [new LoopStatus("apply", 312_009)]

@@ -128,7 +128,7 @@ internal sealed class ScaleRun
         JsonElement work = _bench.Large("large", SecondsOfLargeRequests);
         Console.WriteLine(
             $"48 connections with 3 MB per request: {work.GetProperty("jobs").GetInt64():N0} jobs enqueued, "
-                + $"leased and acked, {work.GetProperty("refused").GetInt64():N0} requests temporarily rejected"
+                + $"leased and acked, {work.GetProperty("rejected").GetInt64():N0} requests temporarily rejected"
         );
         _measurements.Resident("after large requests");
     }

@@ -89,7 +89,7 @@ failed_once() { # failed_once SOURCE: succeeds once the failing jobs have failed
   esac
 }
 
-is_rejected() { ! import "$1" --delete && grep -q "still at work" "$scratch/$1-import.log"; } # is_rejected SOURCE
+is_rejected() { ! import "$1" --delete && grep -q "still running" "$scratch/$1-import.log"; } # is_rejected SOURCE
 
 has() { # has QUEUE JOBS: compares the types and states of the queue's jobs, in enqueue order
   "$rq" jobs "$1" --json | sed -E 's/.*"type":"([^"]*\.)?([^"]*)".*"state":"([a-z]*)".*/\L\2 \3/' | paste -sd, >"$scratch/output"
@@ -117,7 +117,7 @@ copies() { # copies SOURCE
 }
 
 moves() { # moves SOURCE: the cluster recognizes the jobs that were already copied, and the import deletes them from Redis
-  ! import "$1" --delete && grep -q "HERE BEFORE" "$scratch/$1-import.log" && grep -q "not moved" "$scratch/$1-import.log"
+  ! import "$1" --delete && grep -q "ALREADY IMPORTED" "$scratch/$1-import.log" && grep -q "not moved" "$scratch/$1-import.log"
 }
 
 only_unsupported_remain() { # only_unsupported_remain SOURCE: Redis holds only the jobs that were listed as not moved

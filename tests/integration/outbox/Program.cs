@@ -7,7 +7,7 @@ using RaftQueue.Client;
 using RaftQueue.Orders;
 
 // A sample shop that enqueues a job for each order. Usage:
-//   Orders write|relay|judge|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
+//   Orders write|relay|check|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
 // Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
 bool isPostgreSql = connection.StartsWith("Host=", StringComparison.Ordinal);
@@ -24,7 +24,7 @@ switch (args[0])
         builder.Services.AddRaftQueue(servers).AddRaftQueueOutbox(_ => database);
         await builder.Build().RunAsync();
         return 0;
-    case "judge":
+    case "check":
         return await new OutboxChecker(database, client).RunAsync() ? 0 : 1;
     case "measure":
         await new Measurement(database, client).RunAsync(int.Parse(args[3]));

@@ -145,7 +145,7 @@ for kind in $kinds; do
   kill_in_turn "$writer"
   check "orders are written throughout the faults" wait "$writer"
   check "all rows are relayed" await 60 query_returns 0 "select count(*) from raftqueue_outbox"
-  "$shop" judge "$connection" "$RAFTQUEUE_SERVER" | tee "$scratch/output"
+  "$shop" check "$connection" "$RAFTQUEUE_SERVER" | tee "$scratch/output"
   check "orders and jobs match exactly" test "${PIPESTATUS[0]}" -eq 0
   for pid in "$relay1" "$relay2"; do check "a relay stops on SIGTERM" stop_process "$pid"; done
   relay1="" relay2=""

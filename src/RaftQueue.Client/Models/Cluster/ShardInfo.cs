@@ -38,7 +38,8 @@ public sealed record ShardInfo
     /// <summary>
     /// Whether the node lost log entries to corruption and has not recovered them yet. Until then, it cannot become the leader.
     /// </summary>
-    public bool LacksLog { get; init; }
+    [JsonPropertyName("logIncomplete")]
+    public bool IsLogIncomplete { get; init; }
 
     /// <summary>The progress of repairing corrupt pages from other nodes, or null if no corruption is known.</summary>
     public StateTransfer? Repair { get; init; }

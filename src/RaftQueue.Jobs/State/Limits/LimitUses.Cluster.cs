@@ -238,6 +238,6 @@ internal sealed partial class LimitUses
         message.From = state.Shard;
         using var body = new PooledBuffer();
         message.WriteContent(new MessagePackWriter(body));
-        state.Send(to, CommandType.LimitPlace, body.WrittenSpan);
+        state.Send(to, CommandType.LimitPermits, body.WrittenSpan);
     }
 }

@@ -43,7 +43,7 @@ internal static class Outcomes
                 "The disk is full. New work is rejected until space is available; "
                     + "existing jobs can be finished while reserved space remains."
             ),
-            NotAppliedReason.CannotAnswer => Busy(
+            NotAppliedReason.CannotRespond => Busy(
                 "This node is fetching its state from the other nodes, or its disk is full or stalled; "
                     + "nothing was applied. Try another node."
             ),

@@ -114,17 +114,8 @@ public sealed class JobParser(
             case "retry":
                 job.Retry = ReadRetry(ref reader);
                 break;
-            case "expireAfterMs":
-                job.ExpireAfterMs = FieldReading.Duration(ref reader, _errors, name, 1);
-                break;
-            case "keepMs":
-                job.KeepMs = FieldReading.Duration(ref reader, _errors, name);
-                break;
-            case "keepDeadMs":
-                job.KeepDeadMs = FieldReading.Duration(ref reader, _errors, name);
-                break;
-            case "timeoutMs":
-                job.TimeoutMs = FieldReading.Duration(ref reader, _errors, name, 1);
+            case "expireAfterMs" or "keepMs" or "keepDeadMs" or "timeoutMs":
+                ReadTimeLimit(ref reader, ref job, name);
                 break;
             case "group":
                 job.Group = FieldReading.String(ref reader, _errors, name, limits.KeyBytes);
@@ -150,6 +141,25 @@ public sealed class JobParser(
                 break;
             default:
                 _content.Read(ref reader, ContentField.Named(name)!);
+                break;
+        }
+    }
+
+    private void ReadTimeLimit(scoped ref ValueReader reader, ref JobSpec job, string name)
+    {
+        switch (name)
+        {
+            case "expireAfterMs":
+                job.ExpireAfterMs = FieldReading.Duration(ref reader, _errors, name, 1);
+                break;
+            case "keepMs":
+                job.KeepMs = FieldReading.Duration(ref reader, _errors, name);
+                break;
+            case "keepDeadMs":
+                job.KeepDeadMs = FieldReading.Duration(ref reader, _errors, name);
+                break;
+            case "timeoutMs":
+                job.TimeoutMs = FieldReading.Duration(ref reader, _errors, name, 1);
                 break;
         }
     }

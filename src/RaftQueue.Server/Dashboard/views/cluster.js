@@ -8,14 +8,19 @@ import { isResponsive, troubles } from '../troubles.js';
 
 export function Cluster() {
   const { data: cluster, error } = useLive('cluster', 1000);
-  if (!cluster) return html`<${Heading} title="Cluster" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  if (!cluster) {
+    return html`<${Heading} title="Cluster" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  }
   const found = troubles(cluster);
   const isLost = connection.unreachableSince !== null;
   return html`
-    <${Heading} title="Cluster"><span class="quiet">${cluster.clusterId}, version ${cluster.version}, as seen by node ${cluster.nodeId}</span><//>
+    <${Heading} title="Cluster"><span
+      class="quiet">${cluster.clusterId}, version ${cluster.version}, as seen by node ${cluster.nodeId}</span><//>
     <div role="status">
-      ${found.map(({ title, advice, bad }) => html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}
-      ${found.length === 0 && !isLost && html`<p class="notice good"><strong>All nodes are responding.</strong> No action is needed.</p>`}
+      ${found.map(({ title, advice, bad }) =>
+        html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}
+      ${found.length === 0 && !isLost
+        && html`<p class="notice good"><strong>All nodes are responding.</strong> No action is needed.</p>`}
     </div>
     ${cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}`;
 }
@@ -23,28 +28,39 @@ export function Cluster() {
 /** `isLost` is true if the node that serves the dashboard has stopped responding. */
 function Shard({ cluster, shard, isLost }) {
   const leader = shard.members.find((member) => member.id === shard.leader);
-  const title = `${cluster.shards.length > 1 ? `Shard ${shard.id}: ` : ''}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
+  const title =
+    `${cluster.shards.length > 1 ? `Shard ${shard.id}: ` : ''}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
   return html`
     <section class="card" aria-label=${title}>
       <h2>${title.replace(/^n/, 'N')}</h2>
       <p class="quiet">Term ${count(shard.term)}, commit index ${count(shard.commitIndex)}.
-        ${' '}${leader && leader.id !== cluster.nodeId && html`Only the leader reports replication lag: <${ViewAt} cluster=${cluster} member=${leader}>view on node ${leader.id}<//>.`}</p>
-      <ul class="nodes">${shard.members.map((member) => html`<${Node} key=${member.id} cluster=${cluster} shard=${shard} member=${member} isLost=${isLost} />`)}</ul>
+        ${' '}${leader && leader.id !== cluster.nodeId && html`Only the leader reports replication lag: <${ViewAt}
+          cluster=${cluster} member=${leader}>view on node ${leader.id}<//>.`}</p>
+      <ul class="nodes">${shard.members.map((member) =>
+        html`<${Node} key=${member.id} cluster=${cluster} shard=${shard} member=${member} isLost=${isLost} />`)}</ul>
     </section>`;
 }
 
 function Node({ cluster, shard, member, isLost }) {
   const isOwn = member.id === cluster.nodeId;
   const isUnresponsive = isOwn ? isLost : !isResponsive(shard, member);
-  const role = member.id === shard.leader ? 'leader' : member.role === 'learner' ? 'learner' : isOwn && shard.role === 'candidate' ? 'candidate' : 'follower';
+  const role = member.id === shard.leader ? 'leader'
+    : member.role === 'learner' ? 'learner'
+    : isOwn && shard.role === 'candidate' ? 'candidate'
+    : 'follower';
   const look = isUnresponsive ? 'silent' : isOwn && shard.inDoubt ? 'differs' : role;
   return html`
     <li class="node ${look}">
       <span class="disc" aria-hidden="true">${member.id}</span>
       <div>
-        <strong>Node ${member.id}</strong> <span class="state ${look}">${{ silent: 'not responding', differs: 'diverged' }[look] ?? role}</span>
-        <div>${isUnresponsive ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>` : progress(shard, member, isOwn)}</div>
-        <small>${isOwn ? 'Serving this dashboard' : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`}</small>
+        <strong>Node ${member.id}</strong> <span
+          class="state ${look}">${{ silent: 'not responding', differs: 'diverged' }[look] ?? role}</span>
+        <div>${isUnresponsive
+          ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>`
+          : progress(shard, member, isOwn)}</div>
+        <small>${isOwn
+          ? 'Serving this dashboard'
+          : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`}</small>
       </div>
     </li>`;
 }

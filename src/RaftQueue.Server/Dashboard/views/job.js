@@ -19,13 +19,16 @@ export function Job({ id }) {
     await refresh();
     setEditing(false);
   };
-  const edit = job.state !== 'leased' && !job.movedTo && html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
+  const edit = job.state !== 'leased' && !job.movedTo
+    && html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
-    <${Heading} title=${job.type ?? 'Job'}>${!error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
+    <${Heading} title=${job.type ?? 'Job'}>${!error && !isEditing
+      && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
     <${Failure} error=${error} />
     ${job.state === 'dead' && job.error && html`
       <section class="card"><h2>Failure reason</h2><strong class="error">${headline(job.error)}</strong>
-        ${job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
+        ${job.error.trim().includes('\n')
+          && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
     <div class="columns">
       <${Facts} job=${job} />
       <div>
@@ -47,7 +50,9 @@ function Buttons({ job, path, refresh }) {
   const retry = act('POST', `${path}/retry`);
   const cancel = {
     title: 'Cancel this job?',
-    text: job.state === 'leased' ? 'The worker will be signaled to stop, but may still finish the job.' : 'The job will not run unless you retry it.',
+    text: job.state === 'leased'
+      ? 'The worker will be signaled to stop, but may still finish the job.'
+      : 'The job will not run unless you retry it.',
     yes: 'Cancel job',
   };
   const again = {
@@ -57,7 +62,8 @@ function Buttons({ job, path, refresh }) {
     ${job.state === 'scheduled' && html`<${Action} key="now" kind="main" press=${act('PATCH', path, { delayMs: 0 })}>Run now<//>`}
     ${(job.state === 'dead' || job.state === 'cancelled') && html`<${Action} key="retry" kind="main" press=${retry}>Retry<//>`}
     ${job.state === 'succeeded' && html`<${Action} key="again" press=${retry} question=${again}>Run again<//>`}
-    ${!job.finishedAt && !job.cancelRequested && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}`;
+    ${!job.finishedAt && !job.cancelRequested
+      && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}`;
 }
 
 /** The job's metadata. Fields without a value are omitted. */
@@ -65,11 +71,15 @@ function Facts({ job }) {
   const { lease } = job;
   const at = (time) => time && html`<${Time} at=${time} /> <small>${dateTime(time)}</small>`;
   const jobs = (name, value) => html`<a href=${to('jobs', '', { queue: job.queue, [name]: value })}>${value}</a>`;
-  const { open = [], done = [] } = Object.groupBy(job.dependencies ?? [], (other) => (other.open && job.state === 'blocked' ? 'open' : 'done'));
+  const { open = [], done = [] } = Object.groupBy(job.dependencies ?? [], (other) =>
+    (other.open && job.state === 'blocked' ? 'open' : 'done'));
   const facts = {
-    State: html`<${State} of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
+    State: html`<${State}
+      of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
       ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} />`}
-      ${job.state === 'blocked' && (job.reason === 'dependency' ? `Waiting for ${plural(open.length, 'other job')}.` : 'Waiting for earlier jobs in its group.')}`,
+      ${job.state === 'blocked' && (job.reason === 'dependency'
+        ? `Waiting for ${plural(open.length, 'other job')}.`
+        : 'Waiting for earlier jobs in its group.')}`,
     ID: html`<${Id} id=${job.id} />`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
@@ -94,7 +104,8 @@ function Facts({ job }) {
     'Moved from': job.origin && html`<a href=${to('jobs', job.origin.id)}>${job.origin.queue}</a>`,
     Tags: job.tags.length > 0 && job.tags.map((tag) => html`${jobs('tag', tag)} `),
     ...Object.fromEntries(Object.entries(job.headers).map(([name, value]) => [`Header ${name}`, value])),
-    ...Object.fromEntries(Object.entries(job.attributes ?? {}).map(([name, { value, base64 }]) => [`Attribute ${name}`, value ?? base64])),
+    ...Object.fromEntries(Object.entries(job.attributes ?? {}).map(([name, { value, base64 }]) =>
+      [`Attribute ${name}`, value ?? base64])),
   };
   return html`
     <dl class="card facts">${Object.entries(facts).filter(([, value]) => value).map(([name, value]) => html`
@@ -115,14 +126,16 @@ function Id({ id }) {
     getSelection().selectAllChildren(text.current);
     setCopied(document.execCommand('copy')); // navigator.clipboard requires HTTPS
   };
-  return html`<code ref=${text}>${id}</code> <button type="button" class="small" onClick=${copy} aria-label="Copy job ID">${copied ? 'Copied' : 'Copy'}</button>`;
+  return html`<code ref=${text}>${id}</code> <button type="button" class="small" onClick=${copy}
+    aria-label="Copy job ID">${copied ? 'Copied' : 'Copy'}</button>`;
 }
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */
 function Content({ title, json, children }) {
   const isText = json[0] === '"';
   const shown = useMemo(() => (isText ? JSON.parse(json) : pretty(json)), [json]);
-  return html`<section class="card"><h2>${title} <small>${isText ? 'text' : 'JSON'}</small></h2><pre tabindex="0" aria-label=${title}>${shown}</pre>${children}</section>`;
+  return html`<section class="card"><h2>${title} <small>${isText ? 'text' : 'JSON'}</small></h2><pre tabindex="0"
+    aria-label=${title}>${shown}</pre>${children}</section>`;
 }
 
 function Bytes({ job }) {
@@ -139,7 +152,8 @@ function Bytes({ job }) {
  * Detects a manual retry, which resets the attempt count. Released and rescheduled attempts do not count, so their numbers also
  * repeat and must be excluded.
  */
-const isManualRetry = (attempt, before) => before && attempt.attempt <= before.attempt && before.outcome !== 'released' && before.outcome !== 'rescheduled';
+const isManualRetry = (attempt, before) =>
+  before && attempt.attempt <= before.attempt && before.outcome !== 'released' && before.outcome !== 'rescheduled';
 
 function Attempts({ job }) {
   if (job.attempts.length === 0) return null;
@@ -147,7 +161,8 @@ function Attempts({ job }) {
     <section class="card">
       <h2>Attempts <small>newest first</small></h2>
       <ol class="attempts">${job.attempts.map((attempt, index) => html`
-        <${Attempt} key=${attempt.startedAt} attempt=${attempt} isOpen=${index === job.attempts.length - 1 && job.state !== 'dead'} />
+        <${Attempt} key=${attempt.startedAt} attempt=${attempt}
+          isOpen=${index === job.attempts.length - 1 && job.state !== 'dead'} />
         ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`).reverse()}</ol>
     </section>`;
 }
@@ -157,5 +172,6 @@ const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, erro
     <strong>Attempt ${attempt}</strong> <${State} of=${outcome} /> <span>started <${Time} at=${startedAt} /></span>
     ${endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
     ${worker && html`, by <a href=${to('jobs', '', { worker })}>${worker}</a>`}
-    ${error && html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0" aria-label="Error">${error.trim()}</pre></details>`}
+    ${error && html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"
+      aria-label="Error">${error.trim()}</pre></details>`}
   </li>`;

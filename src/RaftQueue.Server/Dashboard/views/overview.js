@@ -11,18 +11,25 @@ import { WhyWaiting } from '../waiting.js';
 export function Overview() {
   const [, redraw] = useReducer((n) => n + 1, 0);
   useEffect(() => onSample(redraw), []);
-  if (!now) return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Loading…<//>`}`;
+  if (!now) {
+    return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Loading…<//>`}`;
+  }
   if (now.queues.length === 0) return html`<${Heading} title="Overview" /><${FirstJob} />`;
   return html`
     <${Heading} title="Overview" />
     <${Failure} error=${failure} />
     <ul class="figures">
-      <${Figure} name="Ready" value=${count(now.counts.ready)} link=${to('jobs', '', { state: 'ready' })} hint="waiting for a worker" />
+      <${Figure} name="Ready" value=${count(now.counts.ready)} link=${to('jobs', '', { state: 'ready' })}
+        hint="waiting for a worker" />
       <${Figure} name="Running" value=${count(now.counts.leased)} link=${to('workers')} hint="leased by a worker" />
-      <${Figure} name="Scheduled" value=${count(now.counts.scheduled)} link=${to('jobs', '', { state: 'scheduled' })} hint="due later" />
-      <${Figure} name="Retrying" value=${count(now.retrying)} link=${to('jobs', '', { state: 'retrying' })} hint="included in scheduled" />
-      <${Figure} name="Dead" value=${count(now.counts.dead)} link=${to('jobs', '', { state: 'dead' })} hint="failed permanently" bad=${now.counts.dead > 0} />
-      <${Figure} name="Longest wait" value=${now.counts.ready ? duration(now.oldestReadyAgeMs) : '–'} link=${to('queues')} hint="oldest ready job" />
+      <${Figure} name="Scheduled" value=${count(now.counts.scheduled)} link=${to('jobs', '', { state: 'scheduled' })}
+        hint="due later" />
+      <${Figure} name="Retrying" value=${count(now.retrying)} link=${to('jobs', '', { state: 'retrying' })}
+        hint="included in scheduled" />
+      <${Figure} name="Dead" value=${count(now.counts.dead)} link=${to('jobs', '', { state: 'dead' })} hint="failed permanently"
+        bad=${now.counts.dead > 0} />
+      <${Figure} name="Longest wait" value=${now.counts.ready ? duration(now.oldestReadyAgeMs) : '–'} link=${to('queues')}
+        hint="oldest ready job" />
     </ul>
     <${Throughput} />
     <${Busy} />`;
@@ -60,7 +67,8 @@ function Throughput() {
 }
 
 const Figure = ({ name, value, link, hint, bad }) => html`
-  <li class=${bad ? 'card figure bad' : 'card figure'}><a href=${link}><span class="name">${name}</span> <strong>${value}</strong> <small>${hint}</small></a></li>`;
+  <li class=${bad ? 'card figure bad' : 'card figure'}><a
+    href=${link}><span class="name">${name}</span> <strong>${value}</strong> <small>${hint}</small></a></li>`;
 
 const shown = 8;
 const minScale = 10; // in jobs, so that a single job does not fill the bar
@@ -71,7 +79,8 @@ const minScale = 10; // in jobs, so that a single job does not fill the bar
 function Busy() {
   const all = now.queues;
   const unfinished = ({ counts }) => counts.ready + counts.leased;
-  const names = useMemo(() => new Set([...all].sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
+  const names = useMemo(
+    () => new Set([...all].sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
     .slice(0, shown).map((queue) => queue.name)), [all.length]);
   const queues = all.filter((queue) => names.has(queue.name));
   const max = Math.max(minScale, ...queues.map(unfinished));
@@ -85,7 +94,8 @@ function Busy() {
             <rect class="running" width=${(100 * counts.leased) / max} height="1" />
             <rect class="ready" x=${(100 * counts.leased) / max} width=${(100 * counts.ready) / max} height="1" />
           </svg>
-          <span><span class="key blue">${count(counts.ready)} ready</span> <span class="key violet">${count(counts.leased)} running</span></span>
+          <span><span class="key blue">${count(counts.ready)} ready</span> <span
+            class="key violet">${count(counts.leased)} running</span></span>
           <${WhyWaiting} queue=${name} isShort />
         </li>`)}
       </ul>

@@ -20,18 +20,24 @@ export function Queue({ name }) {
     <${Failure} error=${error} />
     ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until you resume it.</p>`}
     ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
-    ${operation && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}
+    ${operation
+      && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}
     <ul class="figures states">${states.map((state) => html`
       <li key=${state} class="card figure ${state === 'dead' && counts.dead > 0 ? 'bad' : ''}">
-        <a href=${to('jobs', '', { queue: name, state })}><span class="name">${capital(stateName(state))}</span> <strong>${count(countOf(queue, state))}</strong>
-        ${state === 'ready' && html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`}
+        <a href=${to('jobs', '', { queue: name, state })}><span
+          class="name">${capital(stateName(state))}</span> <strong>${count(countOf(queue, state))}</strong>
+        ${state === 'ready'
+          && html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`}
         ${state === 'retrying' && html`<small>included in scheduled</small>`}</a>
       </li>`)}
     </ul>
     <section class="card">
       <h2>Limits</h2>
-      ${limits.length > 0 ? html`<ul>${limits.map((limit) => html`<li key=${limit}>${limit}</li>`)}</ul>` : html`<p class="quiet">None.</p>`}
-      ${Object.keys(settings).length > 0 && html`<details><summary>All settings</summary><pre tabindex="0" aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`}
+      ${limits.length > 0
+        ? html`<ul>${limits.map((limit) => html`<li key=${limit}>${limit}</li>`)}</ul>`
+        : html`<p class="quiet">None.</p>`}
+      ${Object.keys(settings).length > 0 && html`<details><summary>All settings</summary><pre tabindex="0"
+        aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`}
     </section>`;
 }
 
@@ -72,7 +78,9 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
     <a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
-    ${counts.dead > 0 && html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`}
-    ${all > counts.leased && html`<${Action} key="purge" kind="danger" press=${start('purge', 'deleted')} question=${purgeQuestion}>Delete jobs<//>`}
+    ${counts.dead > 0
+      && html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`}
+    ${all > counts.leased
+      && html`<${Action} key="purge" kind="danger" press=${start('purge', 'deleted')} question=${purgeQuestion}>Delete jobs<//>`}
     <${Action} key="delete" kind="danger" press=${remove} question=${deleteQuestion}>Delete queue<//>`;
 }

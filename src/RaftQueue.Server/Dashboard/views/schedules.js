@@ -15,15 +15,20 @@ export function Schedules() {
   const { data, error, refresh } = useLive('schedules?limit=1000', 3000, read);
   const [edited, setEdited] = useState(undefined); // the schedule being edited, or null for a new one
   const add = html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
-  if (!data) return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  if (!data) {
+    return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  }
   return html`
     <${Heading} title="Schedules">${add}<//>
     <${Failure} error=${error} />
     ${data.schedules.length === 0
       ? html`<${Empty}>No schedules yet. A schedule enqueues a job periodically, such as nightly or every five minutes.<//>`
-      : html`<${Upcoming} schedules=${data.schedules} /><${All} schedules=${data.schedules} edit=${setEdited} refresh=${refresh} />`}
-    ${data.next && html`<p class="quiet">Showing the first 1,000 schedules. Run <code>raftqueue schedules</code> to list all.</p>`}
-    ${edited !== undefined && html`<${ScheduleForm} schedule=${edited} taken=${edited ? [] : data.schedules.map((one) => one.name)} saved=${refresh} close=${() => setEdited(undefined)} />`}`;
+      : html`<${Upcoming} schedules=${data.schedules} /><${All} schedules=${data.schedules} edit=${setEdited}
+        refresh=${refresh} />`}
+    ${data.next
+      && html`<p class="quiet">Showing the first 1,000 schedules. Run <code>raftqueue schedules</code> to list all.</p>`}
+    ${edited !== undefined && html`<${ScheduleForm} schedule=${edited}
+      taken=${edited ? [] : data.schedules.map((one) => one.name)} saved=${refresh} close=${() => setEdited(undefined)} />`}`;
 }
 
 /**
@@ -38,15 +43,19 @@ function Upcoming({ schedules }) {
     const isFrequent = soon.length > 1 && soon.length === schedule.nextRuns.length;
     return (isFrequent ? soon.slice(0, 1) : soon).map((at) => ({ schedule, at, isFrequent }));
   }).sort((one, other) => new Date(one.at) - new Date(other.at));
-  const next = active.flatMap((schedule) => schedule.nextRuns.slice(0, 1)).sort((one, other) => new Date(one) - new Date(other))[0];
+  const next = active.flatMap((schedule) => schedule.nextRuns.slice(0, 1))
+    .sort((one, other) => new Date(one) - new Date(other))[0];
   return html`
     <section class="card">
       <h2>Next 24 hours</h2>
-      ${runs.length === 0 && html`<p>No runs are scheduled. ${next ? html`The next run is <${Time} at=${next} />.` : 'All schedules are paused.'}</p>`}
+      ${runs.length === 0 && html`<p>No runs are scheduled. ${next
+        ? html`The next run is <${Time} at=${next} />.`
+        : 'All schedules are paused.'}</p>`}
       <ol class="runs">${runs.map(({ schedule, at, isFrequent }) => html`
         <li key=${schedule.name + at}>
           <strong>${clock(at)}</strong>
-          <span>${schedule.name} <span class="quiet">in queue ${schedule.queue}${isFrequent && `, then ${frequency(schedule)}`}</span></span>
+          <span>${schedule.name} <span
+            class="quiet">in queue ${schedule.queue}${isFrequent && `, then ${frequency(schedule)}`}</span></span>
           <span class="quiet"><${Time} at=${at} /></span>
         </li>`)}
       </ol>
@@ -54,7 +63,9 @@ function Upcoming({ schedules }) {
 }
 
 const time = (at, timeZone) => new Date(at).toLocaleTimeString(undefined, { timeStyle: 'short', timeZone });
-const day = (at) => new Date(at).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', hour: 'numeric', minute: 'numeric' });
+const day = (at) => new Date(at).toLocaleString(undefined, {
+  weekday: 'short', day: 'numeric', month: 'short', hour: 'numeric', minute: 'numeric',
+});
 
 /** Formats a time within the next 24 hours as "Today 23:00", in the browser's time zone. */
 const clock = (at) => `${new Date(at).toDateString() === new Date().toDateString() ? 'Today' : 'Tomorrow'} ${time(at)}`;
@@ -65,7 +76,8 @@ const All = ({ schedules, edit, refresh }) => html`
   <div class="scroll" tabindex="0" role="region" aria-label="All schedules">
     <table class="cards schedules">
       <thead><tr><th>Schedule</th><th>Runs</th><th>Queue</th><th>Next run</th><th>Last job</th><td></td></tr></thead>
-      <tbody>${schedules.map((schedule) => html`<${Row} key=${schedule.name} schedule=${schedule} edit=${edit} refresh=${refresh} />`)}</tbody>
+      <tbody>${schedules.map((schedule) =>
+        html`<${Row} key=${schedule.name} schedule=${schedule} edit=${edit} refresh=${refresh} />`)}</tbody>
     </table>
   </div>`;
 
@@ -77,19 +89,29 @@ function Row({ schedule, edit, refresh }) {
   };
   return html`
     <tr>
-      <td data-label="Schedule"><span><strong>${name}</strong> ${paused && html`<span class="state paused">paused</span>`}</span></td>
-      <td data-label="Runs"><span>${cron ? html`<code>${cron}</code><br /><small>${timeZone}</small>` : frequency(schedule)}</span></td>
+      <td data-label="Schedule"><span><strong>${name}</strong> ${paused && html`<span
+        class="state paused">paused</span>`}</span></td>
+      <td data-label="Runs"><span>${cron
+        ? html`<code>${cron}</code><br /><small>${timeZone}</small>`
+        : frequency(schedule)}</span></td>
       <td data-label="Queue"><a href=${to('queues', queue)}>${queue}</a></td>
-      <td data-label="Next run"><span>${paused ? 'None while paused' : next ? html`<${Time} at=${next} /><br /><small>${day(next)}${inScheduleZone(next, timeZone)}</small>` : 'No more runs'}</span></td>
+      <td data-label="Next run"><span>${paused ? 'None while paused'
+        : next ? html`<${Time} at=${next} /><br /><small>${day(next)}${inScheduleZone(next, timeZone)}</small>`
+        : 'No more runs'}</span></td>
       <td data-label="Last job"><span>
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
-        ${lastError && html`<br /><span class="alarm">Skipped <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
+        ${lastError
+          && html`<br /><span class="alarm">Skipped <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
       <td class="actions"><div class="buttons">
         <${Action} label="Run now: ${name}" press=${act('POST', '/run')}>Run now<//>
-        <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}" press=${act('POST', paused ? '/resume' : '/pause')}>${paused ? 'Resume' : 'Pause'}<//>
+        <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}"
+          press=${act('POST', paused ? '/resume' : '/pause')}>${paused ? 'Resume' : 'Pause'}<//>
         <button type="button" aria-label="Edit ${name}" onClick=${() => edit(schedule)}>Edit</button>
         <${Action} label="Delete ${name}" kind="danger" press=${act('DELETE')}
-          question=${{ title: `Delete ${name}?`, text: 'The schedule will stop enqueuing jobs. Existing jobs are not affected.', yes: 'Delete' }}>Delete<//>
+          question=${{
+            title: `Delete ${name}?`, text: 'The schedule will stop enqueuing jobs. Existing jobs are not affected.',
+            yes: 'Delete',
+          }}>Delete<//>
       </div></td>
     </tr>`;
 }
@@ -102,10 +124,13 @@ function LastJob({ id }) {
   useEffect(() => setFinished(isGone || Boolean(job?.finishedAt)), [job, isGone]);
   if (isGone) return 'Finished (no longer retained)';
   if (!job) return html`<a href=${to('jobs', id)}>Last job</a>`;
-  return html`<a href=${to('jobs', id)}><${State} of=${job.state} /></a> ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} isShort />`}
+  return html`<a href=${to('jobs', id)}><${State} of=${job.state} /></a> ${job.state === 'ready'
+    && html`<${WhyWaiting} queue=${job.queue} isShort />`}
     <br /><small><${Time} at=${job.finishedAt ?? job.startedAt ?? job.createdAt} /></small>`;
 }
 
 /** Shows the time in the schedule's time zone if it differs from the browser's local time. */
 const inScheduleZone = (at, timeZone) =>
-  (timeZone && time(at, timeZone) !== time(at) ? html`<br />${time(at, timeZone)} in ${timeZone.split('/').at(-1).replaceAll('_', ' ')}` : '');
+  (timeZone && time(at, timeZone) !== time(at)
+    ? html`<br />${time(at, timeZone)} in ${timeZone.split('/').at(-1).replaceAll('_', ' ')}`
+    : '');

@@ -34,11 +34,14 @@ const isActive = ({ at }) => Date.now() - at < betweenRequestsMs;
 
 export function Workers() {
   const { data, error } = useLive('jobs?state=leased', 2000, read);
-  if (!data) return html`<${Heading} title="Workers" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  if (!data) {
+    return html`<${Heading} title="Workers" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
+  }
   const names = [...seen.keys()].sort((one, other) => one.localeCompare(other, undefined, { numeric: true }));
   return html`
     <${Heading} title="Workers">${names.length > 0 && html`
-      <span class="quiet">${plural([...seen.values()].filter(isActive).length, 'worker')}, ${plural(data.jobs.length, 'job')}</span>`}<//>
+      <span class="quiet">${plural([...seen.values()].filter(isActive)
+        .length, 'worker')}, ${plural(data.jobs.length, 'job')}</span>`}<//>
     <${Failure} error=${error} />
     ${data.hasMore && html`<p class="notice">Showing only the first ${count(data.jobs.length)} running jobs.</p>`}
     ${names.length === 0 ? html`<${NoWorker} />` : html`
@@ -51,7 +54,8 @@ export function Workers() {
 }
 
 const NoWorker = () => html`
-  <${Empty}>No workers are connected${now?.counts.ready > 0 && html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`}.
+  <${Empty}>No workers are connected${now?.counts.ready > 0
+    && html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`}.
     Start one with <code>raftqueue work QUEUE -- COMMAND</code>.<//>`;
 
 function Worker({ name, jobs }) {
@@ -69,7 +73,8 @@ function Worker({ name, jobs }) {
         </tr>`}
       ${jobs.sort((one, other) => new Date(one.startedAt) - new Date(other.startedAt)).map((job) => html`
         <tr key=${job.id}>
-          <td data-label="Job"><span><${JobName} job=${job} />${job.cancelRequested && html` <span class="state paused">cancel requested</span>`}</span></td>
+          <td data-label="Job"><span><${JobName} job=${job} />${job.cancelRequested
+            && html` <span class="state paused">cancel requested</span>`}</span></td>
           <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
           <td data-label="Attempt" class="number">${job.attempt} of ${job.maxAttempts}</td>
           <td data-label="Started"><${Time} at=${job.startedAt} /></td>

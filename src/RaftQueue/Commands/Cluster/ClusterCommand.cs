@@ -58,7 +58,7 @@ internal static class ClusterCommand
                     "  IN DOUBT: this node's state differs from a voter's and no majority is known to agree on one "
                         + "state; no requests are served"
                 );
-            if (shard.LacksLog)
+            if (shard.IsLogIncomplete)
                 Console.Out.WriteLine(
                     "  part of the log was lost to corruption; until it is recovered, "
                         + "this node does not lead and votes only for nodes that have all of it"

@@ -22,7 +22,7 @@ internal static class ClusterLeaderCommand
             {
                 int to = run.Parsed.GetValue(node);
                 int? one = run.Parsed.GetValue(shard);
-                await run.Client.MoveLeaderAsync(to, one);
+                await run.Client.TransferLeadershipAsync(to, one);
                 string what = one is null ? "" : $" shard {one}";
                 return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
                     Console.Out.WriteLine($"node {to} leads{what}")

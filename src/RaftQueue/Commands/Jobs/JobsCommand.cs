@@ -130,7 +130,8 @@ internal sealed class JobsCommand
         var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
         string path =
-            $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}{fields}{Filter(run.Parsed).ToQuery()}";
+            $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}"
+            + $"{fields}{Filter(run.Parsed).ToQuery()}";
         int shown = 0;
         await foreach (JsonElement job in run.ListAsync(path, "jobs"))
         {

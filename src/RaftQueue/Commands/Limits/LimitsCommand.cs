@@ -96,12 +96,12 @@ internal static class LimitsCommand
         : long.TryParse(concurrency, NumberStyles.None, CultureInfo.InvariantCulture, out long max) ? max
         : throw new UsageException($"--concurrency is \"{concurrency}\"; expected a number or none.");
 
-    /// <summary>Formats a limit, for example <c>5 at once, 10/s</c>.</summary>
+    /// <summary>Formats a limit, for example <c>concurrency 5, 10/s</c>.</summary>
     private static string Text(LimitInfo limit)
     {
         string?[] words =
         [
-            limit.Concurrency is { } max ? $"{max} at once" : null,
+            limit.Concurrency is { } max ? $"concurrency {max}" : null,
             limit.Rate is { } rate ? Rates.Text(rate) : null,
             limit.Scope == LimitScope.Cluster ? "across all shards" : null,
         ];

@@ -9,16 +9,16 @@ internal static class QueueLimits
     private const int MaxLimitsShown = 3;
 
     /// <summary>
-    /// Formats the limits, for example <c>5 at once, 10/s, 1000 jobs, limit stripe</c>. Returns an empty string if there are
+    /// Formats the limits, for example <c>concurrency 5, 10/s, 1000 jobs, limit stripe</c>. Returns an empty string if there are
     /// none.
     /// </summary>
     public static string Text(QueueInfo queue)
     {
         var words = new List<string>();
         if (queue.Settings.Concurrency is { } concurrency)
-            words.Add($"{concurrency} at once");
+            words.Add($"concurrency {concurrency}");
         if (queue.Settings.GroupConcurrency is { } perGroup)
-            words.Add($"{perGroup} at once of a group");
+            words.Add($"group concurrency {perGroup}");
         if (queue.Settings.Rate is { } rate)
             words.Add(Rates.Text(rate));
         if (queue.Settings.MaxJobs is { } maxJobs)

@@ -81,7 +81,7 @@ internal static class SchedulesCommand
 
     private static void WriteTable(IReadOnlyList<ScheduleInfo> schedules)
     {
-        var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT, HERE", "NEXT, UTC", "");
+        var table = new TextTable("NAME", "WHEN", "QUEUE", "NEXT (LOCAL)", "NEXT (UTC)", "");
         foreach (ScheduleInfo schedule in schedules)
         {
             DateTimeOffset next = schedule.NextRuns[0];

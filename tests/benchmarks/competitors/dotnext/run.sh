@@ -2,9 +2,9 @@
 # Runs the same load, faults and checkers against RaftQueue and against RaftQueue's job store on DotNext.Net.Cluster. Prints one
 # table, which README.md explains. The suite fails only if RaftQueue violates a property or a scenario could not be run.
 #
-#   tests/benchmarks/competitors/dotnext/run.sh [--version 6.12.2] [--as-it-comes] [--rounds 5] [--port 21000]
+#   tests/benchmarks/competitors/dotnext/run.sh [--version 6.12.2] [--unmodified] [--rounds 5] [--port 21000]
 #
-# --version selects another release of DotNext.Net.Cluster. --as-it-comes omits the code that makes DotNext's followers flush
+# --version selects another release of DotNext.Net.Cluster. --unmodified omits the code that makes DotNext's followers flush
 # before they acknowledge. --rounds sets how often each fault is injected; a busy machine runs fewer rounds.
 # Uses 200 ports on 127.0.0.1, starting at --port. Takes up to 5 minutes and ends with "N passed, N failed".
 set -uom pipefail # -m gives the comparison its own process group, so that all nodes can be killed with it
@@ -13,13 +13,13 @@ cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 version=""
-as_it_comes=false
+unmodified=false
 rounds=5
 port=21000
 while [ $# -gt 0 ]; do
   case "$1" in
     --version) version="$2"; shift ;;
-    --as-it-comes) as_it_comes=true ;;
+    --unmodified) unmodified=true ;;
     --rounds) rounds="$2"; shift ;;
     --port) port="$2"; shift ;;
     *) echo "unknown option $1; see --help" >&2 && exit 2 ;;
@@ -45,6 +45,6 @@ if ! { dotnet publish -c Release -v q -nologo -o "$work/program" ${version:+"-p:
   echo "0 passed, 1 failed"
   exit 1
 fi
-"$work/program/RaftQueue.PeerOnDotNext" "$work/raftqueue/raftqueue" "$work" "$port" "$rounds" "$as_it_comes" &
+"$work/program/RaftQueue.PeerOnDotNext" "$work/raftqueue/raftqueue" "$work" "$port" "$rounds" "$unmodified" &
 comparison=$!
 wait "$comparison"

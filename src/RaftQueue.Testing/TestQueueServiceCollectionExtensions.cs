@@ -7,7 +7,7 @@ using RaftQueue.Testing;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Provides the extension method that replaces the cluster with a <see cref="TestQueue"/>.</summary>
-public static class TestQueueServices
+public static class TestQueueServiceCollectionExtensions
 {
     /// <summary>
     /// Replaces the client with a <see cref="TestQueue"/> and removes the background workers, so that no server is needed and

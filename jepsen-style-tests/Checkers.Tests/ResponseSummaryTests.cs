@@ -4,9 +4,9 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Tests;
 
 /// <summary>A mismatch in a response is described in one line, however long the response is.</summary>
-public sealed class AnswerTextTests
+public sealed class ResponseSummaryTests
 {
-    private static readonly JobShot Job = new()
+    private static readonly JobDetails Job = new()
     {
         Sequence = 5,
         Queue = "q0",
@@ -34,9 +34,9 @@ public sealed class AnswerTextTests
             ("Ok at 7 / 12 Sequence = 5, State = Leased, Attempt = 2, Version = 3, Payload = {\"id\":\"p1\"}", "Empty at 7"),
             ResponseSummary.Difference($"Ok at 7\n  12 {Job with { PayloadKind = PayloadKind.Json }}", "Empty at 7")
         );
-        Assert.Equal(("12", "nothing more"), ResponseSummary.Difference("Ok at 7\n  12", "Ok at 7"));
+        Assert.Equal(("12", "no more rows"), ResponseSummary.Difference("Ok at 7\n  12", "Ok at 7"));
         Assert.Equal(("nothing", "q0 [1]"), ResponseSummary.Difference("", "q0 [1]"));
-        Assert.Equal(("1 / 2 / 3 and 2 more rows", "nothing more"), ResponseSummary.Difference("Ok\n1\n2\n3\n4\n5", "Ok"));
+        Assert.Equal(("1 / 2 / 3 and 2 more rows", "no more rows"), ResponseSummary.Difference("Ok\n1\n2\n3\n4\n5", "Ok"));
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>All fields of a job view in simple types. The slot is omitted because the model cannot know it.</summary>
-public sealed record JobShot
+public sealed record JobDetails
 {
     public ulong Sequence { get; init; }
     public string Queue { get; init; } = "";

@@ -8,7 +8,7 @@ using RaftQueue.Outbox;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Extension methods that register the outbox with dependency injection.</summary>
-public static class RaftQueueOutboxServices
+public static class RaftQueueOutboxServiceCollectionExtensions
 {
     /// <summary>
     /// Registers a <see cref="JobOutbox"/> and runs an <see cref="OutboxRelay"/> as a hosted service. Requires

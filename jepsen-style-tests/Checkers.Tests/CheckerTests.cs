@@ -74,7 +74,7 @@ public sealed partial class CheckerTests
         history.Final(2, (1, JobState.Succeeded, "p1"), (2, JobState.Dead, "new"));
         LossChecker.Check(history.Record());
         history.Final(2, (1, JobState.Succeeded, "new"), (2, JobState.Dead, "new"));
-        Fails("P1", "holds new", LossChecker.Check, history);
+        Fails("P1", "has the wrong payload new", LossChecker.Check, history);
     }
 
     [Fact]
@@ -351,7 +351,7 @@ public sealed partial class CheckerTests
         ListingChecker.Check(BuildHistory(["a", "b"]).Record());
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a", "c"], []));
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a"]));
-        Fails("P6", "the listing was at b", ListingChecker.Check, BuildHistory(["a", "b"], ["b", "c"], []));
+        Fails("P6", "had already reached b", ListingChecker.Check, BuildHistory(["a", "b"], ["b", "c"], []));
         Fails("P6", "2 at most", ListingChecker.Check, BuildHistory(["a", "b", "c"]));
     }
 
@@ -504,7 +504,7 @@ public sealed partial class CheckerTests
         HistoryBuilder twice = new();
         twice.Enqueue(1, (0, 10), 1, payload: "p");
         twice.Enqueue(2, (0, 10), 2, payload: "p");
-        Fails("P9", "p is", IdempotencyChecker.Check, twice);
+        Fails("P9", "payload p belongs to both", IdempotencyChecker.Check, twice);
         HistoryBuilder stored = FullLifecycle();
         stored.Final(2, (1, JobState.Succeeded, "p1"), (4, JobState.Dead, "p1"));
         Fails("P9", "was enqueued once", IdempotencyChecker.Check, stored);

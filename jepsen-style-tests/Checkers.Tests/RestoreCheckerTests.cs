@@ -31,7 +31,7 @@ public sealed class RestoreCheckerTests
     public void FindsAJobThatIsBlockedForever() => AssertFinds("blocked forever", s_empty with { Blocked = [("job", false)] });
 
     [Fact]
-    public void FindsALostPermit() => AssertFinds("lost 1 permits", s_empty with { Permits = [("stripe", 1)] });
+    public void FindsALostPermit() => AssertFinds("counts 1 permits as in use", s_empty with { Permits = [("stripe", 1)] });
 
     private static void AssertFinds(string finding, RestoreRecord restore) =>
         Assert.Contains(

@@ -162,7 +162,7 @@ public sealed class TestQueueTests
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
         await queue.Client.EnqueueAsync("exports", new Reminder("Ada"));
         InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
-        Assert.Contains("TestQueueTests.Reminder of queue exports", error.Message, StringComparison.Ordinal);
+        Assert.Contains("TestQueueTests.Reminder in queue exports", error.Message, StringComparison.Ordinal);
     }
 
     public sealed class Tenant

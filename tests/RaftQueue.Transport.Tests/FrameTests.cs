@@ -201,7 +201,7 @@ public sealed class FrameTests
         frame.AsSpan(0, FrameHeader.Size).CopyTo(before.NextBuffer().Span);
         before.Advance(FrameHeader.Size);
         Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
-        Assert.Equal("a frame of 4097 bytes where 4096 are allowed", before.Corruption);
+        Assert.Equal("a frame of 4097 bytes exceeds the limit of 4096", before.Corruption);
         Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
 
         using var after = new FrameParser();

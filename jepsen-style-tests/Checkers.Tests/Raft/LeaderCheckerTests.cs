@@ -23,7 +23,7 @@ public sealed class LeaderCheckerTests
     {
         _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_000);
         _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_200);
-        Fails(() => _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_201), "what is due has not happened 201 ms later");
+        Fails(() => _checker.ObserveDueWork(Shard, One, 3, isDue: true, 1_201), "has not processed due work after 201 ms");
     }
 
     [Fact]

@@ -105,7 +105,7 @@ public sealed class QuorumCheckerTests
         JointQuorum alone = new([(One, IncarnationOf(1))], []);
         Fails(
             () => _checker.OnCommit(Shard, 3, One, 14, from: 13, to: 14, [(12, alone), (13, Simple)]),
-            "takes 14 for committed"
+            "treats 14 as committed"
         );
         _checker.OnCommit(Shard, 3, One, 14, from: 13, to: 14, [(12, Simple), (13, alone)]);
     }
@@ -125,7 +125,7 @@ public sealed class QuorumCheckerTests
     public void ReplicasAreCountedOnlyForEntriesOfTheLeadersTerm()
     {
         QuorumChecker.OnCountReplicas(Shard, 3, One, 12, 3);
-        Fails(() => QuorumChecker.OnCountReplicas(Shard, 3, One, 12, 2), "counts the copies of entry 12 of term 2");
+        Fails(() => QuorumChecker.OnCountReplicas(Shard, 3, One, 12, 2), "counts the replicas of entry 12 from term 2");
     }
 
     private static Incarnation IncarnationOf(ulong number) => new(number);

@@ -27,7 +27,7 @@ public sealed class RaftCheckerTests
         _checker.OnHardState(Shard, incarnation, One, 3, NodeId.None);
         _checker.OnHardState(Shard, incarnation, One, 3, Two);
         _checker.OnHardState(Shard, incarnation, One, 3, Two);
-        Fails(() => _checker.OnHardState(Shard, incarnation, One, 3, One), "voted for 2 and for 1");
+        Fails(() => _checker.OnHardState(Shard, incarnation, One, 3, One), "voted for both 2 and 1");
         // A wiped node is a different incarnation.
         _checker.OnHardState(Shard, new Incarnation(8), One, 3, One);
     }
@@ -38,7 +38,7 @@ public sealed class RaftCheckerTests
         var incarnation = new Incarnation(7);
         _checker.OnHardState(Shard, incarnation, One, 3, Two);
         _checker.OnHardState(Shard, incarnation, One, 3, NodeId.None);
-        Fails(() => _checker.OnHardState(Shard, incarnation, One, 3, One), "voted for 2 and for 1");
+        Fails(() => _checker.OnHardState(Shard, incarnation, One, 3, One), "voted for both 2 and 1");
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class RaftCheckerTests
         _checker.OnLogEntry(Shard, One, 1, 5, 50, 40);
         _checker.OnLogEntry(Shard, Two, 1, 5, 50, 40);
         _checker.OnLogEntry(Shard, Two, 2, 5, 51, 40);
-        Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 52, 40), "another entry 5");
+        Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 52, 40), "a different entry 5");
         Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 50, 41), "in front of 5");
     }
 

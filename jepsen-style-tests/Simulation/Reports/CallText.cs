@@ -37,11 +37,8 @@ internal static class CallText
         Add(call.Shard.Value > 0, $"in shard {call.Shard}");
         Add(call.Schedule is not null, $"schedule {call.Schedule} {(call.EveryMs is null ? "" : $"every {call.EveryMs} ms")}");
         Add(call.Filter is not null, $"{call.Action} of {call.Filter}");
-        Add(
-            call.Jobs.Count > 0,
-            $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}"
-                + $"{(call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "")}"
-        );
+        string moreJobs = call.Jobs.Count > MaxJobs ? $" and {call.Jobs.Count - MaxJobs} more" : "";
+        Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{moreJobs}");
         Add(call.Job is not null, $"job {call.Job?.Sequence}");
         Add(call.Rows.Count > 0, $"with {call.Rows.Count} leases, #{call.Id + 1} to #{call.Id + call.Rows.Count}");
         Add(call.Fence > 0, $"lease {call.Fence}");

@@ -83,7 +83,7 @@ internal static class EnqueueCommand
 
     private static readonly Option<string?> IdempotencyKey = new("--idempotency-key")
     {
-        Description = "Makes the command safe to repeat: with the same key, it enqueues nothing twice within an hour.",
+        Description = "Makes retries safe: repeating the command with the same key within an hour enqueues no duplicates.",
         HelpName = "KEY",
     };
 

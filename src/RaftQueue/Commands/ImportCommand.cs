@@ -46,7 +46,7 @@ internal static class ImportCommand
     public static Command Build() =>
         ClientCommand.Build(
             "import",
-            "Import jobs from the Redis of Sidekiq, Resque, Celery, RQ or BullMQ.",
+            "Import Sidekiq, Resque, Celery, RQ or BullMQ jobs from Redis.",
             [Source, Address, Queues, Delete, DryRun, Force],
             RunAsync
         );

@@ -126,7 +126,7 @@ internal sealed class DevCluster(DevFiles files, bool restart)
             }
         }
 
-        Print($"{files.Nodes} nodes ready");
+        Print(files.Nodes == 1 ? "1 node ready" : $"{files.Nodes} nodes ready");
         Print($"dashboard  {files.Http(1)}");
         if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal))
             return;

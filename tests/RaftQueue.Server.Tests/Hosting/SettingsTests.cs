@@ -234,7 +234,7 @@ public sealed class SettingsTests
         string? refused = Record.Exception(() => Read(settings))?.Message;
         Assert.Equal(needed, refused is not null);
         if (refused is not null)
-            Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls ", refused);
+            Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls,", refused);
         settings["RaftQueue:ClusterSecret"] = "0123456789abcde";
         refused = Assert.Throws<SettingsException>(() => Read(settings)).Message;
         Assert.Contains("16 characters or more", refused, StringComparison.Ordinal);

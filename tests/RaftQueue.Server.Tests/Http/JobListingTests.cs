@@ -121,7 +121,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("retrying=maybe", "?retrying", "true or false")]
     [InlineData("queue=a%20b", "?queue", "A-Z")]
     [InlineData("createdAfter=yesterday", "?createdAfter", "RFC 3339")]
-    [InlineData("queue=a&queue=b", "?queue", "twice")]
+    [InlineData("queue=a&queue=b", "?queue", "Duplicate")]
     [InlineData("cursor=1.2", "?cursor", "cursor")]
     [InlineData("limit=1001", "?limit", "1000")]
     [InlineData("fields=id,paylaod", "?fields", "payload")]

@@ -24,7 +24,7 @@ public sealed record Problem(ProblemCode Code, string Detail)
     public static Problem Invalid(RequestErrors errors)
     {
         RequestError first = errors.Items[0];
-        string where = first.Pointer.Length == 0 ? "The body" : first.Pointer;
+        string where = first.Pointer.Length == 0 ? "Request body" : first.Pointer;
         string more = errors.Count > 1 ? $" ({errors.Count - 1} more)" : "";
         return new Problem(errors.Code, $"{where}: {first.Detail}{more}") { Errors = [.. errors.Items] };
     }

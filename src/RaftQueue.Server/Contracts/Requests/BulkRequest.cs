@@ -43,12 +43,12 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             return;
         if (_action is not { } action)
         {
-            _errors.Add("action", "Is required: cancel, retry, delete or move.");
+            _errors.Add("action", "This field is required. Use cancel, retry, delete or move.");
             return;
         }
 
         if (action == BulkAction.Move && _to.Length == 0)
-            _errors.Add("to", "Is required: the queue to move the jobs to.");
+            _errors.Add("to", "This field is required. Specify the queue to move the jobs to.");
         if (action != BulkAction.Move && _to.Length > 0)
             _errors.Add("to", "Is only allowed with \"action\": \"move\".");
 

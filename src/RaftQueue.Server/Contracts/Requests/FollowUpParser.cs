@@ -57,7 +57,7 @@ internal sealed class FollowUpParser : IDisposable
         }
 
         if (!members.Has("queue"u8))
-            Errors.Add("queue", "Is required.");
+            Errors.Add("queue", "This field is required.");
         _jobs.Finish(ref job, members);
         if (Errors.Any)
             return;

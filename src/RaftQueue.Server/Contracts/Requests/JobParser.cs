@@ -309,7 +309,7 @@ public sealed class JobParser(
             if (!FieldReading.TryTakeText(ref reader, _errors, null, out ReadOnlySpan<byte> name))
                 continue;
             if (!QueueName.IsValid(name))
-                _errors.Add("Must be 1 to 128 characters from A-Z a-z 0-9 . _ : -.");
+                _errors.Add("Must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-'.");
             else if (!seen.Add(Encoding.ASCII.GetString(name)))
                 _errors.Add("Duplicate name.");
             else
@@ -358,9 +358,9 @@ public sealed class JobParser(
         bool isWindow = job.UniqueUntil == UniqueUntil.Window;
         _errors.Enter("unique");
         if (job.UniqueKey.IsEmpty)
-            _errors.Add("key", "Is required.");
+            _errors.Add("key", "This field is required.");
         if (isWindow && window is null)
-            _errors.Add("windowMs", "Is required if until is \"window\".");
+            _errors.Add("windowMs", "This field is required if until is \"window\".");
         if (!isWindow && window is not null)
             _errors.Add("windowMs", "Is only allowed with \"until\": \"window\".");
         _errors.Leave();

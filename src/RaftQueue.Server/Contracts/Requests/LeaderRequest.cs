@@ -31,6 +31,6 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
         }
 
         if (!scratch.Errors.Any && To.IsNone)
-            scratch.Errors.Add("to", "Is required: the id of the node that should become the leader.");
+            scratch.Errors.Add("to", "This field is required. Specify the id of the node that should become the leader.");
     }
 }

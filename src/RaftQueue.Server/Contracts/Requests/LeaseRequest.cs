@@ -39,7 +39,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         while (members.Next(ref reader, out string name))
             ReadField(ref reader, name);
         if (!members.Has("queues"u8))
-            _errors.Add("queues", "Is required: the names of the queues to lease from.");
+            _errors.Add("queues", "This field is required. Specify the names of the queues to lease from.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
             _errors.Add(
                 "queues",
@@ -161,9 +161,9 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         }
 
         if (_errors.Count == before && _queues.Count == count)
-            _errors.Add("name", "Is required.");
+            _errors.Add("name", "This field is required.");
         if (_errors.Count == before && weight is null)
-            _errors.Add("weight", "Is required.");
+            _errors.Add("weight", "This field is required.");
         _weights!.Add((int)(weight ?? 1));
     }
 
@@ -179,5 +179,5 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     }
 
     /// <summary>The error message for an invalid queue name.</summary>
-    public const string NameRule = "A queue's name must be 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -";
+    public const string NameRule = "A queue name must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-'";
 }

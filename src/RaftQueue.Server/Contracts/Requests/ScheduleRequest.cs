@@ -61,7 +61,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         }
 
         if (!_errors.Any && !members.Has("queue"u8))
-            _errors.Add("queue", "Is required: the queue that receives the jobs.");
+            _errors.Add("queue", "This field is required. Specify the queue that receives the jobs.");
         else if (!_errors.Any && !QueueName.IsValid(Queue))
             _errors.Add("queue", $"{LeaseRequest.NameRule}.");
         if (!_errors.Any)

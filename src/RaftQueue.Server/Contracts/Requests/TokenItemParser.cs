@@ -59,7 +59,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         while (members.Next(ref reader, out string name))
             ReadField(ref reader, ref draft, name);
         if (!members.Has("token"u8))
-            _errors.Add("token", "Is required.");
+            _errors.Add("token", "This field is required.");
         ValidateItem(ref draft);
         if (_values.Any && draft.Refusal is null)
             draft.Refusal = Problem.Invalid(_values);
@@ -196,7 +196,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
         switch (verb)
         {
             case CommandType.Extend when draft.Update.LeaseMs is null && !_values.Any:
-                _errors.Add("leaseMs", "Is required.");
+                _errors.Add("leaseMs", "This field is required.");
                 break;
             case CommandType.Reschedule when !_values.Any:
                 if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null)

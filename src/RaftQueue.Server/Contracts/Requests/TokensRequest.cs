@@ -44,7 +44,7 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
         while (members.Next(ref reader, out string list))
             ReadList(ref reader, list, min: 1);
         if (members.Count == 0)
-            _errors.Add($"{Names[verb]}", "Is required.");
+            _errors.Add($"{Names[verb]}", "This field is required.");
     }
 
     /// <summary>Reads only the list of items, which may be embedded in another request.</summary>

@@ -92,7 +92,7 @@ internal static class ClusterChangeEndpoints
         string open = string.Join(", ", shards.Where((_, i) => results[i] == worst).Select(shard => shard.Value));
         return new Problem(
             ProblemCode.OutcomeUnknown,
-            $"Some shards have changed, but shard {open} has not: {refused.Detail} Then repeat the request, which is safe."
+            $"Some shards have changed, but shard {open} has not: {refused.Detail} It is safe to repeat the request."
         );
     }
 

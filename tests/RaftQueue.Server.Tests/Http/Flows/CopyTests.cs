@@ -135,10 +135,10 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
         string letters = node.NewQueue(shard);
         await node.ConfigureAsync(
             _orders,
-            $$"""{"defaults":{"timeoutMs":10000,"maxAttempts":2},"deadLetterQueue":"{{letters}}"}"""
+            $$"""{"defaults":{"timeoutMs":10000,"maxAttempts":1},"deadLetterQueue":"{{letters}}"}"""
         );
         await node.ConfigureAsync(letters, """{"defaults":{"timeoutMs":20000,"maxAttempts":9}}""");
-        await node.EnqueueAsync(_orders, """{"maxAttempts":1}""");
+        await node.EnqueueAsync(_orders, "{}");
         await node.KillAsync(_orders);
 
         JsonNode copy = await node.LeaseAsync(letters);

@@ -8,6 +8,7 @@ namespace RaftQueue.Competitors;
 internal static class Comparison
 {
     private const int Callers = 1000;
+    private const int HttpCallers = 64;
     private const int BatchCallers = 8;
     private const int Batch = 100;
 
@@ -28,6 +29,13 @@ internal static class Comparison
             CallRate.MeasureAsync(Callers, duration, async () =>
             {
                 await peer.EnqueueAsync();
+                return 1;
+            })
+        ),
+        new("enqueue over plain HTTP: one request per job, 64 concurrent calls", (peer, duration) =>
+            CallRate.MeasureAsync(HttpCallers, duration, async () =>
+            {
+                await peer.EnqueueOverHttpAsync();
                 return 1;
             })
         ),

@@ -11,6 +11,9 @@ internal interface IPeer : IAsyncDisposable
     /// <summary>Enqueues one job and returns its id once the job is on disk.</summary>
     Task<string> EnqueueAsync();
 
+    /// <summary>Enqueues one job in a plain HTTP request of its own. Systems without an HTTP API use their client.</summary>
+    Task EnqueueOverHttpAsync() => EnqueueAsync();
+
     /// <summary>Enqueues several jobs in the most efficient way, and returns once all are on disk.</summary>
     Task EnqueueBatchAsync(int jobs);
 

@@ -1,11 +1,13 @@
+using System.Text;
 using RaftQueue.Client;
 
 namespace RaftQueue.Competitors;
 
 /// <summary>RaftQueue, or another system with the same API. All calls go to the leader, as they do for RabbitMQ.</summary>
-internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPeer
+internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, string queue) : IPeer
 {
     private static readonly NewJob Job = new() { Payload = JsonText.FromString(IPeer.Payload), Keep = TimeSpan.FromSeconds(1) };
+    private static readonly string JobJson = $$"""{"payload":"{{IPeer.Payload}}","keepMs":1000}""";
 
     /// <summary>Finds the leader and connects to it.</summary>
     /// <param name="servers">The comma-separated addresses of the nodes.</param>
@@ -15,10 +17,17 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPee
         using var any = new RaftQueueClient([.. servers.Split(',').Select(server => new Uri(server))]);
         ShardInfo shard = (await any.GetClusterAsync()).Shards[0];
         string leader = shard.Members.Single(member => member.Id == shard.Leader).Http!;
-        return new RaftQueuePeer(new RaftQueueClient(new Uri(leader)), queue);
+        return new RaftQueuePeer(new RaftQueueClient(new Uri(leader)), new HttpClient { BaseAddress = new Uri(leader) }, queue);
     }
 
     public async Task<string> EnqueueAsync() => (await client.EnqueueAsync(queue, Job)).Id;
+
+    public async Task EnqueueOverHttpAsync()
+    {
+        using var body = new StringContent(JobJson, Encoding.UTF8, "application/json");
+        using HttpResponseMessage response = await http.PostAsync($"/v1/queues/{queue}/jobs", body);
+        response.EnsureSuccessStatusCode();
+    }
 
     public Task EnqueueBatchAsync(int jobs) => client.EnqueueBatchAsync(queue, [.. Enumerable.Repeat(Job, jobs)]);
 
@@ -44,6 +53,7 @@ internal sealed class RaftQueuePeer(RaftQueueClient client, string queue) : IPee
     public ValueTask DisposeAsync()
     {
         client.Dispose();
+        http.Dispose();
         return ValueTask.CompletedTask;
     }
 }

@@ -40,7 +40,9 @@ internal static class Evidence
             ),
             (
                 "P5 delayed jobs leased",
-                created.Count(pair => pair.Requested.DelayMs > 0 && record.GrantsByJob[pair.Requested.Job!.Value with { Slot = 0 }].Any())
+                created.Count(pair =>
+                    pair.Requested.DelayMs > 0 && record.GrantsByJob[pair.Requested.Job!.Value with { Slot = 0 }].Any()
+                )
             ),
             ("P6 reads compared with the log", reads.Sum(job => job.Count(read => read.Response is not null))),
             (

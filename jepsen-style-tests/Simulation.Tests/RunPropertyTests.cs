@@ -56,7 +56,9 @@ public sealed class RunPropertyTests
         foreach (RunCase run in Generate(Runs))
         {
             SeedPlan plan = run.Plan;
-            Assert.True(plan.SkewedClocks.Count * 2 < plan.Nodes && plan.SkewedClocks.Distinct().Count() == plan.SkewedClocks.Count);
+            Assert.True(
+                plan.SkewedClocks.Count * 2 < plan.Nodes && plan.SkewedClocks.Distinct().Count() == plan.SkewedClocks.Count
+            );
             Assert.Equal(run.Schedule.Events.OrderBy(fault => fault.AtMs), run.Schedule.Events);
             foreach (FaultEvent fault in run.Schedule.Events)
             {

@@ -279,6 +279,7 @@ public sealed class Worker
             object item = ItemOf(run.Token, outcome);
             LeaseResult result = (outcome.IsRelease ? null : await done.ReportAsync(run.Token, item).ConfigureAwait(false))
                 ?? await ReportAsync(run.Token, item, timeout.Token).ConfigureAwait(false);
+            // The server's message about an invalid result starts with the name of that field.
             bool isFollowUpRejected =
                 outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
             if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)

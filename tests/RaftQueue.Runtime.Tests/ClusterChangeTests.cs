@@ -248,5 +248,8 @@ public sealed class ClusterChangeTests
         ClusterChange change,
         int shard
     ) =>
-        cluster.Await(new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)), "a response");
+        cluster.Await(
+            new ValueTask<ClusterChangeResult>(via.Node!.ChangeAsync(new ShardId((ushort)shard), change)),
+            "a response"
+        );
 }

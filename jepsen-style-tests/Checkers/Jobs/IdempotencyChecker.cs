@@ -63,10 +63,7 @@ public static class IdempotencyChecker
                     && (grant.EndedBy is null || grant.EndIndex > call.Index)
                     && truth.StampOf(call.Shard, call.Index) < grant.StampMs + record.IdempotencyWindowMs
                 );
-            Require.That(
-                alive is null,
-                $"P9: {call} received an empty lease response, but its key still has {alive}"
-            );
+            Require.That(alive is null, $"P9: {call} received an empty lease response, but its key still has {alive}");
         }
     }
 
@@ -169,7 +166,8 @@ public static class IdempotencyChecker
             {
                 if (job.Origin is not null || !creators.TryGetValue(job.Payload, out (JobId Job, Operation Call) creator))
                     continue;
-                bool asked = creator.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Requested.Replaced == true);
+                bool asked =
+                    creator.Job == id.Key() || record.EnqueuesByJob[id.Key()].Any(pair => pair.Requested.Replaced == true);
                 Require.That(
                     asked,
                     $"P9: {job.Payload} was enqueued once, by {creator.Call}, but also exists as job {id} on node {node}"

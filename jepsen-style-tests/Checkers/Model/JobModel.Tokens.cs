@@ -148,7 +148,9 @@ public sealed partial class JobModel
         {
             // A job that was pulled ahead waits for its original due time again.
             if (delayMs == 0)
-                Coverage.Add($"{by} before its due time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}");
+                Coverage.Add(
+                    $"{by} before its due time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}"
+                );
             if (delayMs == 0 && job.BorrowsGroupSlot)
                 LeaveGroup(job);
             WaitUntil(job, delayMs > 0 ? Now + delayMs : job.RunAt, retry: false);

@@ -110,7 +110,9 @@ internal sealed class NetworkFaults(FaultContext context)
     private string? DisruptTransfers(FaultEvent fault, SimulatedNode node)
     {
         bool corrupts = fault.Kind == FaultKind.CorruptTransfers;
-        context.Report($"checkpoints from node {node.Id} {(corrupts ? "are corrupted" : "are interrupted")} for {fault.DurationMs} ms");
+        context.Report(
+            $"checkpoints from node {node.Id} {(corrupts ? "are corrupted" : "are interrupted")} for {fault.DurationMs} ms"
+        );
         Set(true);
         context.Later(fault.DurationMs, () => Set(false));
         return null;

@@ -15,7 +15,12 @@ internal static class MutantCatalog
         new(Mutant.VoteBeforeDurable, "P10", 25, Rounds(3, 4, 3_000, VoteIsForgotten)),
         new(Mutant.ReadBeforeOwnTermEntry, "P6", 40, Often(Isolate, Die, Disconnect)),
         new(Mutant.MatchBeyondPrefix, "P10", 60, Busy(Often(Isolate, OneWay, Die))),
-        new(Mutant.LateAppendTruncates, "the commit index does not exceed the last index", 60, Busy(Replayed(Often(Disconnect, Isolate, Die)))),
+        new(
+            Mutant.LateAppendTruncates,
+            "the commit index does not exceed the last index",
+            60,
+            Busy(Replayed(Often(Disconnect, Isolate, Die)))
+        ),
         new(Mutant.LogNotRestartedAfterInstall, "appended entries follow a stored entry", 60, Big(Often(Isolate, Wipe, Wipe))),
         new(Mutant.RenameNotSynced, "P10", 60, Often(AllCrash, PowerRound, LosePower)),
         new(Mutant.TimerResetWithoutVote, "P11", 60, Often(Isolate, Die, LosePower)),

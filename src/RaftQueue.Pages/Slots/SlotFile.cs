@@ -200,14 +200,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// Takes a run that starts at or after <paramref name="from"/> within the same segment. The run is extended with the
     /// following free slots up to the maximum length, because each write costs a system call.
     /// </summary>
-    private bool TryTakeRunIn(
-        uint from,
-        (int Min, int Max) length,
-        StoreSlots? store,
-        SlotUse use,
-        out uint first,
-        out int count
-    )
+    private bool TryTakeRunIn(uint from, (int Min, int Max) length, StoreSlots? store, SlotUse use, out uint first, out int count)
     {
         lock (_gate)
         {

@@ -15,7 +15,8 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>/v1/limits</c>.</summary>
 internal static class LimitEndpoints
 {
-    private const string NameRule = "A limit name must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-', and may end in '*'";
+    private const string NameRule =
+        "A limit name must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-', and may end in '*'";
 
     /// <summary>All shards have the same settings, but each counts only its own leased jobs.</summary>
     private static readonly NameListing Listing = new(

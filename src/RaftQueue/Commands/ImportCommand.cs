@@ -99,7 +99,16 @@ internal static class ImportCommand
 
     private static int Report(IReadOnlyDictionary<string, QueueTally> queues, ImportOptions options, bool json)
     {
-        var table = new TextTable("QUEUE", "WAITING", "SCHEDULED", "RETRYING", "DEAD", "SCHEDULES", "ALREADY IMPORTED", "NOT MOVED");
+        var table = new TextTable(
+            "QUEUE",
+            "WAITING",
+            "SCHEDULED",
+            "RETRYING",
+            "DEAD",
+            "SCHEDULES",
+            "ALREADY IMPORTED",
+            "NOT MOVED"
+        );
         foreach ((string queue, QueueTally tally) in queues)
         {
             long staying = tally.Skipped.Values.Sum(static jobs => jobs.Count);

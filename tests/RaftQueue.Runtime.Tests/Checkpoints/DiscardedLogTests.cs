@@ -93,7 +93,10 @@ public sealed class DiscardedLogTests
         cluster.Start(leader);
         cluster.RunUntil(() => cluster.Nodes.TrueForAll(node => node.Node!.IsReady), "all nodes are ready", 30_000);
         cluster.AwaitSameState();
-        cluster.RunUntil(() => !victim.Node!.Status().Shards[0].IsLogIncomplete, "the node reports that its log is complete again");
+        cluster.RunUntil(
+            () => !victim.Node!.Status().Shards[0].IsLogIncomplete,
+            "the node reports that its log is complete again"
+        );
         Assert.Equal(285, victim.Node!.Parts.Applies[0].Store.JobCount);
     }
 

@@ -165,7 +165,9 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
         if (StoredCopies.GenerationAtSlot(disk, corruption.File, corruption.Slot) < newest)
             return null;
         long other = StoredCopies.GenerationAtSlot(disk, 1 - corruption.File, corruption.Slot);
-        return other == newest || (other == 0 && corruption.IsDetectable) ? null : "an older copy of the hard state would be used";
+        return other == newest || (other == 0 && corruption.IsDetectable)
+            ? null
+            : "an older copy of the hard state would be used";
     }
 
     /// <summary>

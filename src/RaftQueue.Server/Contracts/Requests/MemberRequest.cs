@@ -35,9 +35,15 @@ public sealed class MemberRequest(RequestScratch scratch) : BodyRequest
         if (Id.IsNone)
             scratch.Errors.Add("id", "This field is required. Specify the NodeId of the new node.");
         if (Peer.Length == 0)
-            scratch.Errors.Add("peer", "This field is required. Specify the address at which other nodes reach the new node, such as node4:9090.");
+            scratch.Errors.Add(
+                "peer",
+                "This field is required. Specify the address at which other nodes reach the new node, such as node4:9090."
+            );
         if (Http.Length == 0)
-            scratch.Errors.Add("http", "This field is required. Specify the URL at which clients reach the new node, such as http://node4:8080.");
+            scratch.Errors.Add(
+                "http",
+                "This field is required. Specify the URL at which clients reach the new node, such as http://node4:8080."
+            );
     }
 
     private string Address(scoped ref ValueReader reader, string name, Predicate<string> isValid, string rule)

@@ -3,7 +3,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>P16 accepts what the contract allows and reports each kind of violation.</summary>
+/// <summary>
+/// Verifies that the checks of bulk operations (property P16) accept valid behavior and report each kind of violation.
+/// </summary>
 public sealed class BulkCheckerTests
 {
     private static readonly ModelQueue Queue = new() { Name = "q" };

@@ -318,7 +318,7 @@ public sealed partial class CheckerTests
             HistoryBuilder history = new();
             foreach ((int at, string name) in new[] { (0, "a"), (20, "b"), (40, "c") })
                 history.Enqueue(at + 1, (at, at + 5), at + 1, queue: name);
-            // A queue may have been removed if its only job was never seen again.
+            // The listing may omit the queue "bygone": its only job is never seen again, so the queue may have been removed.
             history.Enqueue(80, (50, 55), 60, queue: "bygone");
             history.Enqueue(90, (110, 120), 99, queue: "d");
             history.Final(1, (1, JobState.Succeeded, "p1"), (21, JobState.Dead, "p21"), (90, JobState.Dead, "p90"));
@@ -347,7 +347,7 @@ public sealed partial class CheckerTests
 
         ListingChecker.Check(BuildHistory(["a", "b"], ["c"]).Record());
         ListingChecker.Check(BuildHistory(["a", "b"], ["c", "d"], []).Record());
-        // The listing is not complete yet, because its last page is full.
+        // A listing whose last page is full is unfinished, so the missing queue "c" is not a violation.
         ListingChecker.Check(BuildHistory(["a", "b"]).Record());
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a", "c"], []));
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a"]));
@@ -433,8 +433,8 @@ public sealed partial class CheckerTests
         body.Enqueue(1, (20, 30), 2, key: "k", body: "another", replayed: true);
         Fails("P9", "another body", IdempotencyChecker.Check, body);
 
-        // After an hour the key counts as new, even for a copy of the first call that a node resends then. That copy may be
-        // replayed.
+        // After an hour an idempotency key has expired, so a delayed copy of the first call that a node resends may create a
+        // second job. A later call may then replay that second outcome.
         HistoryBuilder late = new();
         late.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         late.Enqueue(2, (3_700_000, 3_700_010), 2, key: "k", body: "b", replayed: true);
@@ -580,7 +580,6 @@ public sealed partial class CheckerTests
             Fails("P4", "holds the key until", UniqueChecker.Check, history);
     }
 
-    /// <summary>Removes one node's final state from the history.</summary>
     private static HistoryBuilder Without(HistoryBuilder history, int node)
     {
         history.RemoveFinal(node);

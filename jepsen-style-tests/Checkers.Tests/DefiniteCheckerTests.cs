@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Compares the leases that clients received with those that the log granted. Both are handwritten.</summary>
+/// <summary>
+/// Tests <see cref="DefiniteChecker"/>, which compares the leases that clients received with those that the log granted. The
+/// histories and logs are handwritten.
+/// </summary>
 public sealed class DefiniteCheckerTests
 {
     private readonly HistoryBuilder _history = new();
@@ -99,7 +102,9 @@ public sealed class DefiniteCheckerTests
         Check();
     }
 
-    /// <summary>The idempotency key expires together with its leases.</summary>
+    /// <summary>
+    /// A lease request's idempotency key expires when its leases end, so a repeat after that may get a different response.
+    /// </summary>
     [Theory]
     [InlineData(4, true)]
     [InlineData(6, false)]

@@ -1,6 +1,6 @@
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>"Jobs of one group run one at a time, in the order in which they became due."</summary>
+/// <summary>Tests the check (P7) that the jobs of a group run one at a time, in the order in which they became due.</summary>
 public sealed class GroupCheckerTests
 {
     [Theory]
@@ -33,7 +33,7 @@ public sealed class GroupCheckerTests
 
     [Theory]
     [InlineData(2, false)]
-    [InlineData(1, true)] // it may have been retried manually
+    [InlineData(1, true)] // attempt 1 again: the job may have died and been retried manually
     public void P7NothingStartsWhileAFailedJobWaits(int attempt, bool holds)
     {
         HistoryBuilder history = TwoGroupedJobs("g");

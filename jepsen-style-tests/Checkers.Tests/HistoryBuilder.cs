@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Tests;
 
 /// <summary>
-/// Builds a handwritten history. Each call spans a range of milliseconds. A call without an index is open, which means that its
-/// outcome is unknown.
+/// Builds a handwritten history of client calls for checker tests. Each call has a start and end time in milliseconds and the log
+/// index at which it took effect. A null index makes the call open, which means that its outcome is unknown.
 /// </summary>
 internal sealed class HistoryBuilder
 {
@@ -197,7 +197,7 @@ internal sealed class HistoryBuilder
 
     public void RemoveFinal(int node) => _final.Remove(node);
 
-    /// <summary>Returns the run record for this history.</summary>
+    /// <summary>Returns the checkers' input for this history.</summary>
     /// <param name="stamps">Returns the timestamp in milliseconds of the entry at an index. Null if the log is unknown.</param>
     public RunRecord Record(long? healedMs = null, long recoveryMs = 1_000_000, Func<long, long>? stamps = null) =>
         new(new History(_calls))

@@ -3,7 +3,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>A mismatch in a response is described in one line, however long the response is.</summary>
+/// <summary>
+/// Verifies that a mismatch between an actual response and the reference model's is summarized in one line, however long the
+/// response is.
+/// </summary>
 public sealed class ResponseSummaryTests
 {
     private static readonly JobDetails Job = new()

@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Tests;
 
 /// <summary>
-/// Tests P12 for a schedule that is created at 100 ms with a period of one second. Entry N has the timestamp N · 100 ms.
+/// Tests the check that each occurrence of a schedule creates one job (P12). The schedule is created at 100 ms with a period of
+/// one second, and log entry N has the timestamp N · 100 ms.
 /// </summary>
 public sealed class ScheduleCheckerTests
 {

@@ -3,7 +3,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>The rules that are checked for every job of the log.</summary>
+/// <summary>
+/// Tests the group and unique key rules that <c>GroupWatch</c> and <c>UniqueWatch</c> check for every job while a log is
+/// replayed.
+/// </summary>
 public sealed class WatchTests
 {
     private const long NowMs = 100;
@@ -11,10 +14,10 @@ public sealed class WatchTests
     private readonly ModelQueue _queue = new() { Name = "q" };
 
     [Theory]
-    [InlineData(10, 0, 0, false)] // due earlier
-    [InlineData(30, 0, 0, true)] // due later
-    [InlineData(10, 0, 1, true)] // not due while it waits for a dependency
-    [InlineData(500, 1, 0, false)] // failed, and was rescheduled for later
+    [InlineData(10, 0, 0, false)] // the other job is due earlier
+    [InlineData(30, 0, 0, true)] // the other job is due later
+    [InlineData(10, 0, 1, true)] // the other job is not due while it waits for a dependency
+    [InlineData(500, 1, 0, false)] // the other job failed and is waiting for its retry
     public void AJobStartsOnlyIfNoJobOfItsGroupIsAhead(long otherRunAtMs, int otherAttempt, int otherDependencies, bool mayStart)
     {
         var other = new ModelJob

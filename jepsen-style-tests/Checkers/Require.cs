@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Assertions for checkers.</summary>
 public static class Require
 {
     /// <summary>

@@ -30,7 +30,6 @@ public static class Verdicts
         ("P16", BulkChecker.Check),
     ];
 
-    /// <summary>Runs the checkers and throws the first violation.</summary>
     public static void Require(RunRecord record)
     {
         foreach ((_, Action<RunRecord> check) in All)

@@ -115,8 +115,8 @@ public sealed class ResponsesAndLogTests
     }
 
     /// <summary>
-    /// Only the node knows whether the response was already in flight when the caller disconnected, in which case the node could
-    /// not revoke the lease. The simulator checks that the lease is revoked in all other cases.
+    /// A lease whose client disconnected may expire instead of being revoked, because the response may already have been sent,
+    /// and a history cannot show whether it was. The simulator checks that the lease is revoked in all other cases.
     /// </summary>
     [Fact]
     public void ALeaseWhoseCallerDisconnectedMayExpire()

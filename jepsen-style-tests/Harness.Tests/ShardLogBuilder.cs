@@ -16,7 +16,7 @@ internal sealed class ShardLogBuilder
 {
     private readonly List<LogEntry> _entries = [LogEntry.TermStart(default, new Term(1), new LogIndex(1), 1_000)];
 
-    /// <summary>The same log on two nodes.</summary>
+    /// <summary>The log built so far, keyed by node id, as if nodes 1 and 2 both had it.</summary>
     public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes =>
         new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
 

@@ -24,7 +24,6 @@ internal sealed class Cluster : IDisposable
             settings
         ) { }
 
-    /// <summary>Creates a cluster with one node at each of the given addresses.</summary>
     public Cluster(string program, string directory, IReadOnlyList<NodeEndpoints> addresses, string settings)
         : this([
             .. Enumerable.Range(1, addresses.Count).Select(id => new ProcessNode(program, directory, id, addresses, settings)),
@@ -35,7 +34,6 @@ internal sealed class Cluster : IDisposable
 
     public IReadOnlyList<ClusterNode> All { get; }
 
-    /// <summary>The nodes whose process is running.</summary>
     public IReadOnlyList<ClusterNode> Running => [.. All.Where(node => node.IsRunning)];
 
     /// <summary>Starts all nodes concurrently and returns the time until the last one is ready.</summary>

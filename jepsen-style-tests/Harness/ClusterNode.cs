@@ -18,7 +18,7 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
     public Uri Address => address;
 
     /// <summary>The address at which the other nodes currently reach this node, or null if it has none.</summary>
-    public abstract NodeEndpoints? Place { get; }
+    public abstract NodeEndpoints? Endpoints { get; }
 
     public abstract string DataDirectory { get; }
 
@@ -32,7 +32,6 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
 
     public abstract void Send(int signal);
 
-    /// <summary>Waits for the process to exit and returns its exit code.</summary>
     public abstract int WaitForExit();
 
     public abstract void Dispose();

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// Checks P10 from outside: polls every node for its role, term and state hash, and passes them to <see cref="RaftChecker"/>.
-/// Runs on its own thread.
+/// Checks Raft's safety properties (P10) on running processes: polls every node over HTTP for its role, term and state hash, and
+/// passes them to <see cref="RaftChecker"/>. Runs on its own thread.
 /// </summary>
 internal sealed class ClusterWatcher
 {

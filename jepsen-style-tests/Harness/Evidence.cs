@@ -9,7 +9,8 @@ namespace RaftQueue.Harness;
 internal static class Evidence
 {
     /// <summary>
-    /// A node is considered full during a call if it rejected new work within this time both before and after the call.
+    /// A node counts as overloaded during a call if it rejected new work within this many nanoseconds both before and after the
+    /// call.
     /// </summary>
     private const long StillFullNs = 100_000_000;
 

@@ -16,7 +16,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
     /// <summary>The delay after a node could not be reached.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(40);
 
-    /// <summary>With the pauses in between, these tries take half a minute.</summary>
+    /// <summary>
+    /// The maximum number of attempts to read a job at the end of a run. With the pauses between them, they take about half a
+    /// minute.
+    /// </summary>
     private const int MaxTries = 750;
 
     private readonly Dictionary<int, HttpSocket> _sockets = [];
@@ -35,7 +38,8 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
                 $$""","retry":{"backoff":"{{Lower(policy.Backoff)}}","baseMs":{{policy.BaseMs}},"maxMs":{{policy.MaxMs}},"jitter":{{policy.JitterPpm / 1e6}}}"""
             );
         string body = $"{{\"payload\":{asked.Payload}{unique}{delay}{retry}}}";
-        // The trace context is stored in the job's headers but is not part of the body that an idempotency key covers.
+        // The trace context serves as a unique marker of this call in the log. It is stored in the job's headers but is not part
+        // of the body that an idempotency key covers.
         string trace = string.Create(CultureInfo.InvariantCulture, $"00-{client:x32}-{++_calls:x16}-01");
         return Call(
             node,

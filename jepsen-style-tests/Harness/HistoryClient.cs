@@ -16,7 +16,7 @@ internal sealed class HistoryClient
     private const int MaxKnownJobs = 200;
     private const int MaxThinkMs = 20;
     private const int UniqueKeys = 6;
-    private const int QueuePageSize = 2; // fewer than the number of queues
+    private const int QueuePageSize = 2; // fewer than the number of queues, so that a listing needs several pages
     private const int ShortTimeoutMs = 150; // short enough to time out and retry while a call is still in progress
 
     /// <summary>A short backoff, so that jobs whose lease expired are soon delivered again, including during the drain.</summary>
@@ -50,7 +50,6 @@ internal sealed class HistoryClient
     /// <summary>The request timeout, which is longer than a node waits for a leader.</summary>
     public static TimeSpan RequestTimeout { get; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>The queues that clients use.</summary>
     public static IReadOnlyList<string> Queues { get; } = ["first", "second", "third"];
 
     /// <summary>Stops the client after its current step, and throws if its thread failed.</summary>

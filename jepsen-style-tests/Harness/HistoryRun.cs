@@ -48,7 +48,6 @@ internal sealed class HistoryRun : IDisposable
             _clients.Add(new HistoryClient(_clients.Count + 1, [node], Calls, random.Next(), onlyReads: true));
     }
 
-    /// <summary>The calls of all clients so far.</summary>
     public SharedHistory Calls { get; } = new();
 
     /// <summary>
@@ -148,7 +147,7 @@ internal sealed class HistoryRun : IDisposable
         var logs = new Dictionary<int, IReadOnlyList<LogEntry>>();
         foreach (ClusterNode node in _cluster.All)
         {
-            // the start of the log was replaced by a checkpoint
+            // Skip a node whose log no longer starts at index 1, because a checkpoint has replaced its beginning.
             if (LogFiles.Read(node.DataDirectory) is not { } log)
                 continue;
             _verdict.Check($"{_name}: the log of node {node.Id} contains every entry up to {last}", log.Count >= last);

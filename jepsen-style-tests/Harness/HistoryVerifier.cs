@@ -8,7 +8,9 @@ namespace RaftQueue.Harness;
 /// <summary>Runs the simulator's checkers on a history recorded from real processes.</summary>
 internal static class HistoryVerifier
 {
-    /// <summary>The time after the last fault within which a call must be acknowledged.</summary>
+    /// <summary>
+    /// The liveness deadline: the cluster must acknowledge a call within this time after the last fault has ended.
+    /// </summary>
     private const long RecoveryNs = 20_000_000_000;
 
     /// <summary>Returns each checker's finding, which is null if its property holds.</summary>

@@ -127,7 +127,10 @@ internal static class HttpHistory
             asked.Replaced = replaced.GetBoolean();
     }
 
-    /// <summary>The response contains neither the payload nor its kind, but these clients always send JSON.</summary>
+    /// <summary>
+    /// Formats an enqueue response in the reference model's text format. The response does not include the payload's kind, which
+    /// is assumed to be JSON because the harness sends nothing else.
+    /// </summary>
     private static string EnqueuedRow(RequestedJob asked, JsonElement job)
     {
         JobDetails snapshot = HttpJob.AllFields(job) with { PayloadKind = PayloadKind.Json };

@@ -74,7 +74,6 @@ internal static class HttpJob
             ]
         );
 
-    /// <summary>Reads a grant from a lease response.</summary>
     public static Grant Grant(JsonElement job, long leaseMs)
     {
         JsonElement lease = job.GetProperty("lease");

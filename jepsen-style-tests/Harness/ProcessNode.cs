@@ -16,7 +16,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
 {
     private Process? _process;
 
-    public override NodeEndpoints Place => endpoints[Id - 1];
+    public override NodeEndpoints Endpoints => endpoints[Id - 1];
 
     public override string DataDirectory => Path.Combine(directory, $"node{Id}");
 
@@ -30,7 +30,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
     {
         // The shell only opens the log file. Because of exec, signals go directly to the node.
         var start = new ProcessStartInfo("/bin/sh") { RedirectStandardInput = true, UseShellExecute = false };
-        string inside = Place.NetworkNamespace is { } file ? $"nsenter --net={file} " : "";
+        string inside = Endpoints.NetworkNamespace is { } file ? $"nsenter --net={file} " : "";
         string command = $"exec {inside}\"$@\" >>\"$0\" 2>&1";
         foreach (string argument in (string[])["-c", command, LogFile, .. Command()])
             start.ArgumentList.Add(argument);
@@ -57,7 +57,6 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
         _process.Dispose();
     }
 
-    /// <summary>Returns the executable and its arguments.</summary>
     protected virtual IReadOnlyList<string> Command()
     {
         string config = Path.Combine(directory, $"node{Id}.json");
@@ -76,7 +75,7 @@ internal class ProcessNode(string program, string directory, int id, IReadOnlyLi
             $$"""{ "RaftQueue": { "ClusterId": "processes", {{settings}} "NodeId": {{Id}}, "DataDirectory": "{{DataDirectory}}","""
         );
         text.AppendLine(
-            $$"""  "Http": "{{Place.Http}}", "Peer": "{{Place.Peer}}", "ClusterSecret": "of these processes alone","""
+            $$"""  "Http": "{{Endpoints.Http}}", "Peer": "{{Endpoints.Peer}}", "ClusterSecret": "of these processes alone","""
         );
         text.AppendLine($$"""  "Members": [ {{string.Join(", ", members)}} ] } }""");
         return text.ToString();

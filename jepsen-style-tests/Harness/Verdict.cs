@@ -7,7 +7,6 @@ internal sealed class Verdict
 
     public int Failed => Failures.Count;
 
-    /// <summary>The descriptions of the failed checks.</summary>
     public List<string> Failures { get; } = [];
 
     public void Check(string description, bool holds)

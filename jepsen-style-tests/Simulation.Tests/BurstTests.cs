@@ -12,7 +12,7 @@ public sealed class BurstTests
             Shards = 1,
             DurationMs = 10_000,
             FaultGapMs = 60_000,
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
             MaxPendingBytes = 1 << 24,
         };
         Workload workload = new(1, 2, 2, 100, 0)

@@ -75,8 +75,8 @@ public sealed class CallReportTests
     }
 
     /// <summary>
-    /// A checker finds the violation after the run has ended. The report shows the node events up to the time of the call,
-    /// interleaved with the calls.
+    /// If a checker finds a violation after the run has ended, the report still shows the node events up to the offending call,
+    /// interleaved with the calls. Collecting them must not change the run's event hash.
     /// </summary>
     [Fact]
     public void AFailureReportShowsEventsAroundItsCallWithoutChangingTheHash()

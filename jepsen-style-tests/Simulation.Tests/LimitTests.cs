@@ -24,8 +24,8 @@ public sealed class LimitTests
                 MaxPendingBytes = 200_000,
                 MaxLeaseWaiters = 1,
                 MaxOpenReads = 1,
-                MaxQueuedBytes = 1_500_000, // an entry with several requests must fit
-                Weather = new NetworkConditions(),
+                MaxQueuedBytes = 1_500_000, // a log entry that batches several requests must fit within this limit
+                NetworkConditions = new NetworkConditions(),
             };
             var settings = new ReplicatedSettings
             {
@@ -74,7 +74,8 @@ public sealed class LimitTests
     }
 
     /// <summary>
-    /// A waiting read whose client disconnected occupies its slot until its wait ends, so the drain must retry its own reads.
+    /// A waiting read whose client disconnected counts against <c>MaxOpenReads</c> until its wait ends. The drain (the final
+    /// phase of a run, which finishes all jobs) must therefore retry reads that are rejected.
     /// </summary>
     [Theory]
     [InlineData(1)]
@@ -91,7 +92,7 @@ public sealed class LimitTests
             MaxOpenReads = 1,
             HealsMajorityFirst = false,
             SkewedClocks = [1],
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
         };
         FaultEvent[] cuts =
         [

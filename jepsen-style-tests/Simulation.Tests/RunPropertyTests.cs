@@ -34,11 +34,14 @@ public sealed class RunPropertyTests
         Assert.InRange(generated.Count(run => run.Plan.HealsMajorityFirst), 50, 150);
         Assert.InRange(generated.Count(run => run.Schedule.Events.Count < 3), 1, 60);
         Assert.InRange(generated.Max(run => run.Schedule.Events.Count), 60, 400);
-        Assert.InRange(generated.Count(run => run.Plan.Weather.LossPercent > 0), 60, 160);
+        Assert.InRange(generated.Count(run => run.Plan.NetworkConditions.LossPercent > 0), 60, 160);
         Assert.InRange(generated.Select(run => run.Workload.ToString()).Distinct(StringComparer.Ordinal).Count(), 190, 200);
     }
 
-    /// <summary>In a burst, more than 1,000 jobs become due together while faults occur.</summary>
+    /// <summary>
+    /// A burst is a set of more than 1,000 jobs that become due at the same time while faults are injected. Some generated runs
+    /// must have one, but not most.
+    /// </summary>
     [Fact]
     public void SomeRunsHaveABurst()
     {

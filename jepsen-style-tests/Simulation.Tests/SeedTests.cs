@@ -7,7 +7,9 @@ namespace RaftQueue.Simulation.Tests;
 /// <summary>Runs a few simulator seeds. jepsen-style-tests/Simulation/run.sh runs many more.</summary>
 public sealed class SeedTests(ITestOutputHelper output)
 {
-    /// <summary>Enough seeds for everything asserted below to occur.</summary>
+    /// <summary>
+    /// The number of seeds to run: enough for every network effect and page comparison that the test asserts on to occur.
+    /// </summary>
     private const ulong Seeds = 16;
 
     [Fact]
@@ -29,7 +31,7 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.Equal(totals.Passed, totals.Tally.RunsThatEvict);
         Assert.True(totals.Pages.Checkpoints > 0, "checkpoint pages must be compared");
         Assert.All(Enum.GetValues<NetworkEffect>(), kind =>
-            Assert.InRange(totals.Tally.Weather.RunsWith(kind), 1, totals.Passed - 1)
+            Assert.InRange(totals.Tally.NetworkEffects.RunsWith(kind), 1, totals.Passed - 1)
         );
         Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients go on while a majority alone is healed");
     }

@@ -13,7 +13,7 @@ public sealed class ShrinkerTests
         RunCase read = RunCase.Parse(run.ToText());
         Assert.Equal(run.ToText(), read.ToText());
         Assert.Equal(run.Schedule.Events, read.Schedule.Events);
-        Assert.Equal(run.Plan.Weather, read.Plan.Weather);
+        Assert.Equal(run.Plan.NetworkConditions, read.Plan.NetworkConditions);
         Assert.Equal(run.Plan.Weights, read.Plan.Weights);
     }
 
@@ -42,7 +42,7 @@ public sealed class ShrinkerTests
         Assert.True(NeedsBoth(smallest));
         Assert.Equal((1, 1), (smallest.Workload.Clients, smallest.Workload.Queues));
         Assert.Equal(0, smallest.Workload.BigPercent);
-        Assert.Equal(new NetworkConditions(), smallest.Plan.Weather);
+        Assert.Equal(new NetworkConditions(), smallest.Plan.NetworkConditions);
         Assert.True(smallest.Plan.DurationMs < run.Plan.DurationMs);
         Assert.InRange(runs, 1, 400);
     }
@@ -89,7 +89,7 @@ public sealed class ShrinkerTests
             DurationMs = 20_000,
             FaultGapMs = 400,
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, 1))],
-            Weather = new NetworkConditions { LossPercent = 5, ReplayPercent = 5 },
+            NetworkConditions = new NetworkConditions { LossPercent = 5, ReplayPercent = 5 },
         };
         return RunCase.Draw(11, plan) with { Workload = new Workload(3, 6, 4, 20, 10) };
     }

@@ -47,7 +47,6 @@ internal static class CaseCommands
     /// <summary>Returns the path for a failure's file. It is next to the executable, outside version control.</summary>
     public static string PathOf(string name) => Path.Combine(AppContext.BaseDirectory, name);
 
-    /// <summary>Returns the headline of a failure followed by its details.</summary>
     public static string Describe(RunCase run, RunVerdict verdict, string path) =>
         $"fails: {verdict.Headline}\n{Details(run, verdict, path)}";
 

@@ -6,8 +6,8 @@ namespace RaftQueue.Simulation;
 internal static class CommandLine
 {
     /// <summary>
-    /// Continuations run inline on the thread that completes their task. With too little stack, the runtime would move them to
-    /// another thread.
+    /// The stack size of the threads that run simulations. Task continuations must run inline for a run to be deterministic, and
+    /// the runtime moves them to another thread if too little stack is left.
     /// </summary>
     public const int StackBytes = 16 * 1024 * 1024;
 
@@ -39,8 +39,8 @@ internal static class CommandLine
     }
 
     /// <summary>
-    /// Runs on a thread with the same stack size as the runner's threads, so that a run behaves identically. A mutant is
-    /// activated per thread.
+    /// Runs the action on a new thread with the same stack size as the seed runner's workers, so that a replay behaves like the
+    /// original run. The selected mutant, if any, is activated on that thread.
     /// </summary>
     private static int OnOwnThread(RunnerOptions options, Func<int> act)
     {

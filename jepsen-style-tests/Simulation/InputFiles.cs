@@ -50,7 +50,7 @@ internal static class InputFiles
             throw new FormatException($"{plan.Nodes} nodes");
         if (plan.Shards is < 1 or > MaxShards)
             throw new FormatException($"{plan.Shards} shards");
-        if (plan is { Weather: null } or { Weights: null } or { SkewedClocks: null } || plan.DurationMs <= 0)
+        if (plan is { NetworkConditions: null } or { Weights: null } or { SkewedClocks: null } || plan.DurationMs <= 0)
             throw new FormatException("the plan is incomplete");
         foreach (FaultEvent fault in schedule.Events)
         {

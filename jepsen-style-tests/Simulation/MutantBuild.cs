@@ -6,8 +6,8 @@ using System.Diagnostics;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Implements <c>--mutants</c> and <c>--mutant</c>. Mutants exist only in a separate build, which mutants/run.sh creates and
-/// runs.
+/// Implements <c>--mutants</c> and <c>--mutant</c>. Mutants are deliberate bugs that test whether the checkers catch them. They
+/// exist only in a separate build, which mutants/run.sh creates and runs.
 /// </summary>
 internal static class MutantBuild
 {
@@ -35,7 +35,9 @@ internal static class MutantBuild
     /// <summary>Throws <see cref="InputException"/> if the name is not a mutant.</summary>
     public static void Check(string? mutant) => CheckNames(mutant is null ? [] : [mutant]);
 
-    /// <summary>Activates the mutant on the current thread.</summary>
+    /// <summary>
+    /// Activates the named mutant (a deliberately introduced bug) on the current thread, or none if the name is null.
+    /// </summary>
     public static void Activate(string? mutant) => Mutants.Active = mutant is null ? Mutant.None : Enum.Parse<Mutant>(mutant);
 #else
     public static int Run(IReadOnlyList<string> mutants, bool plain, int workers)

@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The parsed command line.</summary>
 internal sealed record RunnerOptions
 {
     public const string Usage = """

@@ -29,13 +29,15 @@ public enum Mutant
     /// </summary>
     CutOffLeaderReads,
 
-    /// <summary>Any reply confirms the newest read round.</summary>
+    /// <summary>
+    /// A leader counts any heartbeat reply, even a delayed one, as confirming its leadership for the newest reads.
+    /// </summary>
     LateReplyConfirmsRead,
 
-    /// <summary>One node's response to a read round also counts for the next round.</summary>
+    /// <summary>A follower's reply that confirms leadership for one batch of reads also counts for the next batch.</summary>
     ReadReplyCountsTwice,
 
-    /// <summary>The longer log counts as the newer one, whatever its last term.</summary>
+    /// <summary>In an election, the longer log counts as more up to date, regardless of its last term.</summary>
     LongerLogIsNewer,
 
     /// <summary>A follower acknowledges its whole log instead of the part that matches.</summary>
@@ -47,10 +49,12 @@ public enum Mutant
     /// <summary>A delayed append truncates the entries that follow it.</summary>
     LateAppendTruncates,
 
-    /// <summary>A term that the log no longer knows is read as zero.</summary>
+    /// <summary>The term of an entry that has been compacted out of the log is read as zero.</summary>
     MissingTermReadAsZero,
 
-    /// <summary>The log is not restarted after a checkpoint is installed.</summary>
+    /// <summary>
+    /// After installing a checkpoint from a peer, a node does not reset its log to continue at the checkpoint's index.
+    /// </summary>
     LogNotRestartedAfterInstall,
 
     /// <summary>The directory is not synced after a segment is renamed.</summary>
@@ -64,7 +68,7 @@ public enum Mutant
     /// </summary>
     TimerResetWithoutVote,
 
-    /// <summary>Campaigns start without a pre-vote, and followers are not sticky to their leader.</summary>
+    /// <summary>Candidates skip the pre-vote, and followers grant votes even while they still hear from their leader.</summary>
     NoPreVote,
 
     /// <summary>A leader with a stale term is not notified of the higher term.</summary>
@@ -76,7 +80,7 @@ public enum Mutant
     /// <summary>A membership takes effect when it is committed instead of when it is appended.</summary>
     MembershipAtCommit,
 
-    /// <summary>In a joint membership, only the incoming half has to agree.</summary>
+    /// <summary>During joint consensus, a majority of the new voters is enough, without a majority of the old ones.</summary>
     JointQuorumIgnoresOutgoing,
 
     /// <summary>A membership stays in effect when its entry is truncated.</summary>
@@ -112,13 +116,15 @@ public enum Mutant
     /// <summary>A lease that expired while there was no leader is restarted.</summary>
     LeaseRestartsAtFailover,
 
-    /// <summary>The second copy of a request is also applied.</summary>
+    /// <summary>A request that a node resends to the leader is applied a second time instead of being deduplicated.</summary>
     RetryAppliedTwice,
 
     /// <summary>A state loaded from a checkpoint does not remember which requests were applied.</summary>
     DedupLostFromCheckpoint,
 
-    /// <summary>A node that loses leadership reports its pending proposals as not applied.</summary>
+    /// <summary>
+    /// A node that loses leadership reports its pending proposals as not applied, although they may still be committed.
+    /// </summary>
     LostLeadershipDecides,
 
     /// <summary>Any fencing token is accepted for a leased job.</summary>
@@ -141,13 +147,15 @@ public enum Mutant
     /// <summary>The idempotency window confuses seconds with milliseconds.</summary>
     KeyWindowInSeconds,
 
-    /// <summary>A new leader does not know the timers that were set before.</summary>
+    /// <summary>
+    /// A new leader does not fire the timers, such as due times and lease expiries, that were set under earlier leaders.
+    /// </summary>
     TimersOnlyInLeaderMemory,
 
     /// <summary>The number of in-flight requests is unbounded.</summary>
     UnboundedRequests,
 
-    /// <summary>The commit index is the median of the replies received.</summary>
+    /// <summary>The commit index is the median over the followers that have replied, instead of over all voters.</summary>
     CommitByRepliesReceived,
 
     /// <summary>
@@ -167,13 +175,16 @@ public enum Mutant
     /// <summary>A checkpoint's superblock is written before the pages that it references are synced.</summary>
     SuperblockBeforePages,
 
-    /// <summary>The slots of a checkpoint are reused while a peer is still reading them.</summary>
+    /// <summary>The file space of a checkpoint is reused while a peer is still fetching pages from it.</summary>
     SlotReusedUnderReader,
 
     /// <summary>Pages are fetched by number, regardless of the index of the peer's checkpoint.</summary>
     PagesOfAnotherIndex,
 
-    /// <summary>A node whose log was truncated or lost after a checkpoint votes as if the log had always ended there.</summary>
+    /// <summary>
+    /// A node whose log was truncated or lost after a checkpoint votes as if the log had always ended there, so it can elect a
+    /// leader that lacks committed entries.
+    /// </summary>
     VoteFloorLost,
 
     /// <summary>A leader proposes a membership before the previous one is committed.</summary>
@@ -182,14 +193,14 @@ public enum Mutant
     /// <summary>Cluster time steps forward based on a single clock.</summary>
     StepOnOneClock,
 
-    /// <summary>One of two lease requests returns empty although jobs are ready.</summary>
+    /// <summary>Half of all lease requests return empty although jobs are ready.</summary>
     ReadyJobsNotLeased,
 
     /// <summary>A waiting lease request is not woken when a job becomes ready.</summary>
     NoWakeOnReadyJob,
 
     /// <summary>
-    /// Jobs that a lease request reserved but did not take do not wake the requests that were held back for it.
+    /// When a lease request takes fewer jobs than were reserved for it, other waiting requests are not woken to take the rest.
     /// </summary>
     NoWakeOnUnusedReservation,
 
@@ -209,8 +220,8 @@ public enum Mutant
     BulkRetriesSucceeded,
 
     /// <summary>
-    /// A purge, redrive or bulk change that is running when a state is opened restarts its scan, or the current part of it, from
-    /// the beginning.
+    /// When a node loads its state from a checkpoint, a purge, redrive or bulk change in progress restarts its scan, or the
+    /// current part of it, instead of resuming.
     /// </summary>
     OperationRestartsScan,
 
@@ -243,7 +254,10 @@ public enum Mutant
     /// </summary>
     FollowUpsWithoutKey,
 
-    /// <summary>A backup takes the checkpoints of the shards while delivery between them continues.</summary>
+    /// <summary>
+    /// A backup takes the shards' checkpoints without pausing cross-shard messages, so the checkpoints can be inconsistent with
+    /// each other.
+    /// </summary>
     BackupWithoutPause,
 
     /// <summary>
@@ -266,7 +280,9 @@ public enum Mutant
     /// <summary>A job that ended because of a dependency stays dead when that dependency is retried.</summary>
     DependentNotRetriedWithDependency,
 
-    /// <summary>A job with dependencies moves to the dead letter queue, where its copy has none.</summary>
+    /// <summary>
+    /// A job with dependencies is moved to the dead letter queue when it dies, although its copy there loses the dependencies.
+    /// </summary>
     DependentIsDeadLettered,
 
     /// <summary>A job whose lease expired because its worker or node died counts towards its named limits forever.</summary>

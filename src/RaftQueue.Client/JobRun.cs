@@ -79,7 +79,10 @@ public sealed class JobRun
             return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
     }
 
-    /// <summary>Discards the follow-ups that were requested after the first <paramref name="count"/>.</summary>
+    /// <summary>
+    /// Discards the follow-up jobs that the handler requested after the first <paramref name="count"/>. With
+    /// <paramref name="keepIfDead"/>, those from <see cref="ThenIfDead"/> are kept.
+    /// </summary>
     internal void DiscardFollowUps(int count, bool keepIfDead)
     {
         lock (_followUps)
@@ -102,6 +105,9 @@ public sealed class JobRun
             _followUps.Add(new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()));
     }
 
-    /// <summary>The context is that of the handler's call, so that enqueue filters see the handler's ambient state.</summary>
+    /// <summary>
+    /// A job that the handler requested with <see cref="Then"/> or <see cref="ThenIfDead"/>. <c>Context</c> is captured at that
+    /// call, so that enqueue filters see the handler's ambient state.
+    /// </summary>
     internal readonly record struct FollowUp(NewJob Job, bool IfDead, ExecutionContext? Context);
 }

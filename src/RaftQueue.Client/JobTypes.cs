@@ -18,19 +18,21 @@ public static class JobTypes
     private static readonly ConcurrentDictionary<Type, Dictionary<string, Type>> DerivedTypes = new();
 
     /// <summary>
-    /// Returns the name from <see cref="JobTypeAttribute"/>, or else the full name in C# notation:
-    /// <c>Shop.SendInvoice.Command</c>, <c>Shop.Sync&lt;Shop.Invoice&gt;</c>. Arrays and .NET collections are named after their
-    /// elements: <c>Shop.Invoice[]</c>. A name of more than 128 characters is cut and ends with a hash. The name depends on the
-    /// type alone, so all processes agree on it.
+    /// Returns the job type name for a payload type: the name from <see cref="JobTypeAttribute"/>, or else the full name in C#
+    /// notation, such as <c>Shop.SendInvoice.Command</c> or <c>Shop.Sync&lt;Shop.Invoice&gt;</c>. Arrays and .NET collections are
+    /// named after their elements: <c>Shop.Invoice[]</c>. A name of more than 128 characters is truncated and ends with a hash.
+    /// The name depends on the type alone, so all processes agree on it.
     /// </summary>
     /// <returns>
-    /// Null for anonymous types, and for types that consist only of .NET's own, such as <c>string</c> or <c>List&lt;int&gt;</c>.
+    /// The name, or null for anonymous types and for types composed only of built-in .NET types, such as <c>string</c> or
+    /// <c>List&lt;int&gt;</c>.
     /// </returns>
     public static string? NameOf(Type type) =>
         Names.GetOrAdd(type, static type => HasName(type) ? Shorten(Format(Nullable.GetUnderlyingType(type) ?? type)) : null);
 
     /// <summary>
-    /// The type that a payload is named after and serialized as: its runtime type, unless that is an implementation detail.
+    /// Returns the type that a payload is named after and serialized as. This is its runtime type, except that a dynamic proxy is
+    /// replaced by its base type, and a built-in or compiler-generated type by the declared type, unless that is <c>object</c>.
     /// </summary>
     internal static Type TypeOf<T>(T payload)
     {
@@ -66,7 +68,10 @@ public static class JobTypes
 
     private static bool IsGenerated(Type type) => type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
-    /// <summary>The element type of an array or .NET collection. All of them have the same JSON, so they share a name.</summary>
+    /// <summary>
+    /// Returns the element type of an array or .NET collection, or null for any other type. Collections with the same element
+    /// type serialize to the same JSON, so they share a job type name.
+    /// </summary>
     [UnconditionalSuppressMessage(
         "Trimming",
         "IL2070",
@@ -85,7 +90,10 @@ public static class JobTypes
     private static string Format(Type type) =>
         ElementOf(type) is { } element ? Format(element) + "[]" : Format(type, type.GenericTypeArguments);
 
-    /// <summary>The type arguments of a nested type start with those of its declaring types.</summary>
+    /// <summary>
+    /// Formats a type name in C# notation. For a nested type, <paramref name="arguments"/> starts with the type arguments of its
+    /// declaring types.
+    /// </summary>
     private static string Format(Type type, Type[] arguments)
     {
         if (type.GetCustomAttribute<JobTypeAttribute>(inherit: false) is { } attribute)

@@ -81,12 +81,14 @@ public readonly record struct JsonText
         return FromPayload(payload, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
     }
 
+    /// <summary>Serializes a job's payload with the properties of its runtime type, using the given metadata.</summary>
     /// <exception cref="NotSupportedException">
     /// The options of <paramref name="declared"/> have no metadata for the runtime type.
     /// </exception>
     internal static JsonText FromPayload<T>(T payload, JsonTypeInfo<T> declared)
     {
-        // The contract of a polymorphic base type writes the properties of a listed type too, and adds its discriminator.
+        // If a polymorphic base type lists the runtime type as a derived type, serializing as the base type writes all properties
+        // and also adds the type discriminator.
         Type type = JobTypes.TypeOf(payload);
         return type == typeof(T) || declared.PolymorphismOptions?.DerivedTypes.Any(derived => derived.DerivedType == type) == true
             ? From(payload, declared)

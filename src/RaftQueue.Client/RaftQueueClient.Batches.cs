@@ -6,7 +6,6 @@ namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
 {
-    /// <summary>The maximum number of jobs that one job can depend on.</summary>
     private const int MaxDependencies = 10_000;
 
     /// <summary>
@@ -135,7 +134,6 @@ public sealed partial class RaftQueueClient
             cancellationToken
         );
 
-    /// <summary>Splits the jobs into chunks that each fit into one request.</summary>
     private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
     {
         var parts = new List<List<NewJob>>();

@@ -35,7 +35,8 @@ public sealed partial class RaftQueueClient
     /// The server rejected the job, or could not be reached within <see cref="RaftQueueClientOptions.RetryFor"/>. The job was not
     /// enqueued unless <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
-    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
+    // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
+    [OverloadResolutionPriority(1)]
     public Task<EnqueuedJob> EnqueueAsync(
         string queue,
         NewJob job,
@@ -109,7 +110,8 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Applies the enqueue filters, source and trace context to a job that will be enqueued later by other means.
+    /// Applies the enqueue filters, source and trace context to a job without sending it. Used for follow-up jobs and outbox
+    /// jobs, which are enqueued later.
     /// </summary>
     internal async Task<NewJob> PrepareAsync(NewJob job)
     {
@@ -160,7 +162,8 @@ public sealed partial class RaftQueueClient
         using Activity? span = Telemetry.StartSend(queue);
         job = AddMetadata(job, idempotencyKey);
 
-        // A ref is scoped to one request: in a shared request it would connect the jobs of unrelated callers.
+        // A ref (the "#name" by which jobs in one request depend on each other) is scoped to its request. In a shared request it
+        // could link the jobs of unrelated callers, so such jobs are not batched.
         EnqueuedJob enqueued =
             idempotencyKey is null && wait is null && !job.UsesRefs
                 ? await GetBatcher(queue).SendAsync(job, cancellationToken).ConfigureAwait(false)
@@ -171,8 +174,9 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Adds the source and trace context to a job. With a caller-supplied key, a retry from another span must have an identical
-    /// body, so the trace context is omitted and the server reads it from the request header.
+    /// Adds the source and trace context to a job. If the caller supplied an idempotency key, the trace context is omitted,
+    /// because a retry from another span must have an identical body. The server then reads the trace context from the request
+    /// header.
     /// </summary>
     private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {

@@ -63,7 +63,9 @@ public sealed partial class RaftQueueClient
         }
     }
 
-    /// <summary>Returns null if the connection was closed, failed or timed out.</summary>
+    /// <summary>
+    /// Reads the next line of the event stream. Returns null if the connection was closed, failed or timed out.
+    /// </summary>
     private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -56,7 +56,10 @@ public sealed partial class RaftQueueClient
 
     private static string SchedulePath(string name) => "v1/schedules/" + Uri.EscapeDataString(name);
 
-    /// <summary>The request has a body because HttpClient automatically retries a POST that has none.</summary>
+    /// <summary>
+    /// Creates a POST request for an action on a schedule. The request has an empty JSON body, because HttpClient automatically
+    /// retries a POST that has none.
+    /// </summary>
     private static ApiRequest ScheduleRequest(string name, string verb) =>
         new(HttpMethod.Post, $"{SchedulePath(name)}/{verb}") { Body = "{}"u8.ToArray(), IdempotencyKey = NewKey() };
 }

@@ -89,8 +89,9 @@ public sealed partial class RaftQueueClient : IDisposable
         (await FinishAndLeaseAsync(request, cancellationToken).ConfigureAwait(false)).Jobs;
 
     /// <summary>
-    /// Leases jobs and also returns the results of <see cref="LeaseRequest.Finish"/>. A request that finishes jobs is not retried
-    /// once it is certain to have had no effect, because the server may still accept the acks and nacks on their own.
+    /// Applies the outcomes in <see cref="LeaseRequest.Finish"/> and leases jobs in one request. If a request with outcomes fails
+    /// and certainly had no effect, it is not retried, so that the caller can send the outcomes separately, which the server may
+    /// still accept.
     /// </summary>
     internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancellationToken)
     {
@@ -537,7 +538,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    /// <summary>Returns false if the resource does not exist.</summary>
+    /// <summary>Sends a DELETE request. Returns false if the resource does not exist.</summary>
     private async Task<bool> DeleteAsync(string path, string notFound, CancellationToken cancellationToken)
     {
         try
@@ -547,7 +548,8 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (RaftQueueException exception) when (exception.Code == notFound)
         {
-            return exception.IsOutcomeUnknown; // An earlier attempt deleted it, and the response was lost.
+            // If an earlier attempt had an unknown outcome, assume that it deleted the resource.
+            return exception.IsOutcomeUnknown;
         }
     }
 }

@@ -59,8 +59,8 @@ public sealed record RaftQueueClientOptions
     public HttpMessageHandler? Handler { get; init; }
 
     /// <summary>
-    /// Called when a call is still retrying: one second after all servers have failed, with the last error, or after three
-    /// seconds without a response, with null. Must not throw.
+    /// Called to report that a call is stalled and still retrying. It receives the last error one second after all servers have
+    /// failed, or null after three seconds without a response. Must not throw.
     /// </summary>
     internal Action<RaftQueueException?>? OnNoResponse { get; init; }
 
@@ -68,11 +68,14 @@ public sealed record RaftQueueClientOptions
     internal Action? OnRecovered { get; init; }
 
     /// <summary>
-    /// How long batched calls wait for the previous shared request. That request may hang on a dead connection until it times
-    /// out, and leases must not expire in the meantime.
+    /// How long batched calls wait for the previous shared request before they are sent anyway. The limit keeps leases from
+    /// expiring while that request hangs on a dead connection.
     /// </summary>
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Wraps each enqueue. The function argument sends the jobs that the context holds at that point.</summary>
+    /// <summary>
+    /// Runs the enqueue filters around each enqueue. Its second argument is a function that sends the jobs currently in the
+    /// context.
+    /// </summary>
     internal Func<EnqueueContext, Func<Task>, Task>? EnqueueFilter { get; init; }
 }

@@ -47,8 +47,8 @@ public sealed class Worker
     /// </exception>
     public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken = default)
     {
-        // Leave the caller's synchronization context. On it, the next job could start before OnFinished is called for the
-        // previous one.
+        // Leave the caller's synchronization context. Otherwise continuations would be posted to it, and the next job could start
+        // before OnFinished is called for the previous one.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, abortToken);
         var running = new HashSet<Task>();
@@ -67,8 +67,9 @@ public sealed class Worker
                 free += finished.Count;
                 if (free <= 0 || ended.IsCancellationRequested)
                 {
-                    // No lease request is needed, so these jobs are reported separately. Unless the worker is stopping, this
-                    // happens when an extra job is running because the server had not yet finished an earlier one.
+                    // No lease request will be sent, so the finished jobs must report their outcomes separately. Either the
+                    // worker is stopping, or it has no free slot because it leased a replacement for a job whose outcome the
+                    // server has not yet accepted.
                     foreach (PendingOutcome job in finished)
                         job.SetResult(null);
                     continue;
@@ -140,7 +141,10 @@ public sealed class Worker
     private static bool IsTransient(RaftQueueException exception) =>
         exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
-    /// <summary>Returns null if the request failed or was cancelled, in which case the loop re-evaluates its state.</summary>
+    /// <summary>
+    /// Sends a lease request that also reports the outcomes of the finished jobs. Returns the leased jobs, or null if the request
+    /// failed or was cancelled.
+    /// </summary>
     private async Task<IReadOnlyList<Job>?> LeaseAsync(
         int maxJobs,
         TimeSpan wait,
@@ -339,7 +343,8 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Access tokens are rotated, so a worker that keeps running after an authentication error must not discard completed work.
+    /// Whether the error is an authentication or authorization failure. Access tokens are rotated, so such an error may be
+    /// temporary, and a worker that keeps running must not discard completed work because of it.
     /// </summary>
     private static bool IsAuthError(string? code) => code is "unauthorized" or "forbidden";
 

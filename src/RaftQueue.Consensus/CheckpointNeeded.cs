@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The leader's log starts after the end of this node's log, so this node must fetch a checkpoint at or above <see cref="Index"/>
-/// from <see cref="From"/>.
+/// A request to fetch a checkpoint at or above <see cref="Index"/> from node <see cref="From"/>. It is raised when the leader no
+/// longer has the log entries that this node needs.
 /// </summary>
 public readonly record struct CheckpointNeeded(NodeId From, LogIndex Index);

@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// The side effects requested by the inputs since the last <see cref="Clear"/>. The object is reused: after each batch of inputs
-/// the runtime drains and clears it. The hard state, the log restart and the entries must be handled first, in that order, and
-/// written to one write-ahead log.
+/// The actions that a Raft node needs its runtime to perform, such as sending messages and writing entries, accumulated since the
+/// last <see cref="Clear"/>. The object is reused: after each batch of inputs the runtime drains and clears it. The hard state,
+/// the log restart and the entries must be handled first, in that order, and written to one write-ahead log.
 /// </summary>
 public sealed class Effects
 {
@@ -20,10 +20,9 @@ public sealed class Effects
     /// <summary>Contiguous entries to persist. The first one supersedes all stored entries at or after its index.</summary>
     public List<LogEntry> EntriesToWrite { get; } = [];
 
-    /// <summary>Whether the commit index advanced.</summary>
     public bool CommitAdvanced { get; internal set; }
 
-    /// <summary>The results of read requests.</summary>
+    /// <summary>The results of <c>RaftNode.RequestRead</c> calls that have been granted or rejected.</summary>
     public List<ReadResult> Reads { get; } = [];
 
     /// <summary>Whether the role, term or leader changed.</summary>
@@ -44,13 +43,12 @@ public sealed class Effects
     public (LogIndex Index, Term Term)? LogRestart { get; internal set; }
 
     /// <summary>
-    /// Set with <see cref="LogRestart"/> at startup: the last entry of the discarded log. It must be stored as durably as the
-    /// restart until the log reaches that entry again, because until then, even across restarts, this node must not vote for a
-    /// candidate that lacks any of the discarded entries.
+    /// The last entry of a log that was discarded at startup, set together with <see cref="LogRestart"/>. This node must not vote
+    /// for a candidate that lacks the discarded entries, even after another restart, so the runtime must store this value as
+    /// durably as the log restart and keep it until the log reaches that entry again.
     /// </summary>
     public (Term Term, LogIndex Index)? LogFloor { get; internal set; }
 
-    /// <summary>Whether there are no pending effects.</summary>
     public bool IsEmpty =>
         Messages.Count == 0
         && HardStateToSave is null

@@ -8,19 +8,29 @@ namespace RaftQueue.Consensus;
 /// </summary>
 internal sealed class Elections
 {
-    /// <summary>In a fast failover, the voters' campaigns are staggered by rank over this interval.</summary>
+    /// <summary>
+    /// After the connection to the leader closes, the voters start their campaigns at different times within this interval, in
+    /// node id order, to avoid a split vote.
+    /// </summary>
     private const int QuickCampaignMs = 30;
 
-    /// <summary>A lost round is retried after this delay plus up to <see cref="RetrySpreadMs"/> of jitter.</summary>
+    /// <summary>
+    /// The minimum delay before a candidate that lost an election tries again. Up to <see cref="RetrySpreadMs"/> of jitter is
+    /// added.
+    /// </summary>
     private const int RetryMinMs = 10;
 
     private const int RetrySpreadMs = 40;
 
-    /// <summary>After this many consecutive lost rounds, the node reverts to full election timeouts.</summary>
+    /// <summary>
+    /// The number of consecutive lost elections that are retried after a short delay. After that, the node waits a full election
+    /// timeout.
+    /// </summary>
     private const int QuickRetries = 10;
 
     /// <summary>
-    /// A node without its state waits this many election timeouts before campaigning, so that other nodes can win first.
+    /// A node that is still fetching its state machine from a peer waits this many election timeouts before campaigning, so that
+    /// nodes that can serve requests win first.
     /// </summary>
     private const int LastResortTimeouts = 4;
 
@@ -64,7 +74,8 @@ internal sealed class Elections
     public bool IsLogIncomplete => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
 
     /// <summary>
-    /// Clears the vote floor once the log has reached it. A later truncation cannot remove acknowledged entries.
+    /// Called after the log changes. Clears the vote floor (the last entry that the log held before it lost entries) once the log
+    /// has reached it again. This is safe because a later truncation cannot remove acknowledged entries.
     /// </summary>
     public void LogChanged()
     {
@@ -86,8 +97,8 @@ internal sealed class Elections
     private bool MayCampaign => CanVote && _state.MayLead && !_state.IsLogStalled && (!_state.IsApplyStalled || IsLastResort);
 
     /// <summary>
-    /// A node without its state cannot serve requests, but after a long time without a leader it may lead in order to replicate
-    /// its log to a node that can.
+    /// Whether this node should campaign although it is still fetching its state machine. It cannot serve requests, but after a
+    /// long time without a leader it may lead in order to replicate its log to a node that can.
     /// </summary>
     private bool IsLastResort => _state.LacksState && _timeoutsWithoutLeader >= LastResortTimeouts;
 
@@ -186,12 +197,15 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// A node that lost part of its log does not campaign, and only votes for a candidate whose log reaches the vote floor. A
-    /// vote promises that no entry acknowledged here is lost (Raft thesis 3.6.1), so it must be based on where the log used to
-    /// end, not on what remains. Such a node must still vote: otherwise two of them in a cluster of three would prevent the
-    /// intact node from leading, and nothing could repair them. The node may also have lost its membership, which is safe because
-    /// a candidate counts votes using its own membership and the incarnations that it lists.
+    /// Returns whether this node is allowed to vote for the candidate, based on their logs and this node's membership.
     /// </summary>
+    /// <remarks>
+    /// A node that lost part of its log only votes for a candidate whose log reaches the vote floor, the point where the local
+    /// log used to end, because a vote promises that no entry acknowledged here is lost (Raft thesis 3.6.1). Such a node does not
+    /// campaign but must still vote: otherwise two of them in a cluster of three would prevent the intact node from leading, and
+    /// nothing could repair them. The node may also have lost its membership, which is safe because a candidate counts votes
+    /// using its own membership and the incarnations that it lists.
+    /// </remarks>
     private bool MayVoteFor(Message candidate)
     {
         if (!_state.Log.IsUpToDate(candidate.LogTerm, candidate.Index))
@@ -202,7 +216,10 @@ internal sealed class Elections
             && _state.Members?.Contains(_state.Self, _state.Options.SelfIncarnation) != false;
     }
 
-    /// <summary>Returns false if leader stickiness requires ignoring the vote request, including its term.</summary>
+    /// <summary>
+    /// Returns false if the vote request must be ignored, including its term, because this node still has a live leader (leader
+    /// stickiness, Raft thesis 4.2.3). A request that is part of a leadership transfer is always considered.
+    /// </summary>
     public bool ShouldConsider(Message vote) => vote.Force || !IsSticky;
 
     /// <summary>Handles a vote request for the current term.</summary>
@@ -238,7 +255,9 @@ internal sealed class Elections
             Campaign(force: true);
     }
 
-    /// <summary>A candidate's vote for itself only counts once it is durable.</summary>
+    /// <summary>
+    /// Called when the hard state becomes durable. Counts a candidate's vote for itself, which is only valid once it is durable.
+    /// </summary>
     public void HardStatePersisted()
     {
         if (_state.Role != Role.Candidate || _state.Durable != new HardState(_state.Term, _state.Self))
@@ -308,7 +327,10 @@ internal sealed class Elections
         SetDeadline(_lostRounds <= QuickRetries ? RetryMinMs + _state.Random.NextBelow(RetrySpreadMs + 1) : RandomTimeout());
     }
 
-    /// <summary>A disconnected peer cannot respond, so its outstanding vote counts as a rejection.</summary>
+    /// <summary>
+    /// Returns 1 if the voter granted its vote, -1 if it rejected the request, and 0 if it has not responded yet. A disconnected
+    /// voter cannot respond, so it counts as a rejection.
+    /// </summary>
     private long VoteOf(NodeId voter)
     {
         if (_votes.TryGetValue(voter, out bool granted))

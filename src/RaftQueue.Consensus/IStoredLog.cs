@@ -8,7 +8,9 @@ namespace RaftQueue.Consensus;
 /// </summary>
 public interface IStoredLog
 {
-    /// <summary>The index of the first readable entry, which follows the last released one.</summary>
+    /// <summary>
+    /// The index of the first readable entry. Earlier entries have been released (discarded) because a checkpoint covers them.
+    /// </summary>
     LogIndex FirstIndex { get; }
 
     /// <summary>

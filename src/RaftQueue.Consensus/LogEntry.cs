@@ -19,7 +19,6 @@ public sealed class LogEntry
 
     public LogIndex Index => Header.Index;
 
-    /// <summary>The size of the entry, including the header.</summary>
     public int SizeBytes => Bytes.Length;
 
     /// <summary>The encoded entry, including the header.</summary>

@@ -60,19 +60,20 @@ internal sealed class LogView
     public long UnstableBytes { get; private set; }
 
     /// <summary>
-    /// The last entry of a stored log that was unusable because of a gap after the checkpoint. It serves as the vote floor.
+    /// The last entry of the stored log, if that log was discarded at startup because of a gap between the checkpoint and its
+    /// first entry. The node must not vote for a candidate whose log ends before this entry.
     /// </summary>
     public (Term Term, LogIndex Index)? LostTail { get; }
 
     /// <summary>Whether the stored log was usable at startup. If not, it must restart after the checkpoint.</summary>
     public bool ContinuesCheckpoint { get; }
 
-    /// <summary>The index of the first entry that can be sent.</summary>
+    /// <summary>The index of the first entry that is still available to send to followers.</summary>
     public LogIndex FirstIndex => LogIndex.Max(_stored.FirstIndex, _floor.Next);
 
     /// <summary>
-    /// False while an overwrite of the log's tail is not yet durable. A second overwrite must wait, because with two in flight, a
-    /// report of "durable through (index, term)" could refer to the log as it was before the first one.
+    /// Whether the log's tail may be overwritten now. False while an earlier overwrite is not yet durable, because with two
+    /// overwrites in flight, a report of "durable through (index, term)" could refer to the log as it was before the first one.
     /// </summary>
     public bool MayTruncate => _supersededFrom.Value == 0;
 

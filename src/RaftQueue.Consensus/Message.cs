@@ -47,7 +47,8 @@ public sealed class Message
     public LogIndex Commit { get; init; }
 
     /// <summary>
-    /// In a reply, whether the request was rejected. In a HeartbeatReply, see <see cref="RaftNode.IsLogStalled"/>.
+    /// In a reply, whether the request was rejected. In a HeartbeatReply, whether the sender's log writes are stalled; see
+    /// <see cref="RaftNode.IsLogStalled"/>.
     /// </summary>
     public bool Reject { get; init; }
 
@@ -72,8 +73,8 @@ public sealed class Message
     public long? ApplyStuckMs { get; init; }
 
     /// <summary>
-    /// The leader's latest read round (Append, Heartbeat), which replies echo. A Heartbeat with round 0 only carries the commit
-    /// index and gets no reply.
+    /// In an Append or Heartbeat, the number of the leader's latest heartbeat round. Replies echo it, so that the leader can
+    /// confirm its leadership for linearizable reads. A Heartbeat with round 0 only carries the commit index and gets no reply.
     /// </summary>
     public ulong Context { get; init; }
 
@@ -81,7 +82,8 @@ public sealed class Message
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
     /// <summary>
-    /// The sender's wall clock in Unix milliseconds. The runtime sets it when sending; within this project it is 0.
+    /// The sender's wall clock in Unix milliseconds. The consensus code has no wall clock and leaves it at 0, and the runtime
+    /// sets it when sending.
     /// </summary>
     public long WallUnixMs { get; set; }
 

@@ -35,44 +35,59 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>The current monotonic time, which never decreases.</summary>
     public long NowMs { get; set; }
 
-    /// <summary>See <see cref="RaftNode.IsLogStalled"/>.</summary>
+    /// <summary>Whether writes to the local log are stalled. See <see cref="RaftNode.IsLogStalled"/>.</summary>
     public bool IsLogStalled { get; set; }
 
-    /// <summary>See <see cref="RaftNode.ApplyStuckSinceMs"/>.</summary>
+    /// <summary>
+    /// The monotonic time since which the apply loop has been stalled, or null if it is not stalled. See
+    /// <see cref="RaftNode.ApplyStuckSinceMs"/>.
+    /// </summary>
     public long? ApplyStuckSinceMs { get; set; }
 
-    /// <summary>See <see cref="RaftNode.LacksState"/>.</summary>
+    /// <summary>
+    /// Whether the node is still fetching the state machine that precedes its log. See <see cref="RaftNode.LacksState"/>.
+    /// </summary>
     public bool LacksState { get; set; }
 
     /// <summary>
-    /// How long the apply loop has been stalled, or 0 if it is progressing or idle. A node without its state reports a long
-    /// stall.
+    /// How long the apply loop has been stalled, or 0 if it is progressing or idle. While <see cref="LacksState"/> is true, this
+    /// is a fixed long stall, because the node cannot apply entries.
     /// </summary>
     public long ApplyStuckMs =>
         LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs
         : ApplyStuckSinceMs is { } since ? Math.Max(0, NowMs - since)
         : 0;
 
-    /// <summary>See <see cref="RaftNode.IsApplyStalled"/>.</summary>
+    /// <summary>
+    /// Whether the apply loop has been stalled for longer than an election timeout. See <see cref="RaftNode.IsApplyStalled"/>.
+    /// </summary>
     public bool IsApplyStalled => ApplyStuckMs > Options.ElectionTimeoutMs;
 
-    /// <summary>See <see cref="RaftNode.IsUnfit"/>.</summary>
+    /// <summary>
+    /// Whether this node can replicate but should not lead, for example because its disk is full. See
+    /// <see cref="RaftNode.IsUnfit"/>.
+    /// </summary>
     public bool IsUnfit { get; set; }
 
-    /// <summary>See <see cref="RaftNode.WantsCheckpoint"/>.</summary>
+    /// <summary>
+    /// Whether this node asks the leader for a checkpoint to be taken. See <see cref="RaftNode.WantsCheckpoint"/>.
+    /// </summary>
     public bool WantsCheckpoint { get; set; }
 
     public MembershipRecord? Members => Membership.Current;
 
-    /// <summary>See <see cref="RaftNode.IsBootstrapped"/>.</summary>
+    /// <summary>
+    /// Whether this node has a log entry, or a checkpoint that is not from a backup. See <see cref="RaftNode.IsBootstrapped"/>.
+    /// </summary>
     public bool IsBootstrapped => Log.LastIndex > Log.CheckpointIndex || Membership.CurrentIndex.Value > 0;
 
     /// <summary>Whether this incarnation of the node counts toward quorums.</summary>
     public bool IsVoter => IsVoterIn(Members);
 
     /// <summary>
-    /// Whether this node is a voter, or was one before a membership change that is not known to be committed. In that case, no
-    /// other node may have the new membership, and the others may not form a majority of the old one (Raft thesis 4.2.2).
+    /// Whether this node is a voter, or was one before a membership change that is not known to be committed. A removed voter may
+    /// still have to lead, because it may be the only node that has the new membership, and the others may not form a majority of
+    /// the old one (Raft thesis 4.2.2).
     /// </summary>
     public bool MayLead => IsVoter || (Membership.CurrentIndex > CommitIndex && IsVoterIn(Membership.Previous));
 

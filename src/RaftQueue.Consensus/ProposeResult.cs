@@ -18,7 +18,8 @@ public enum ProposeResult
     Full,
 
     /// <summary>
-    /// The entry is a membership other than the expected one, or the log does not have its initial membership yet.
+    /// The entry holds a membership other than <c>RaftNode.WantsMembership</c>, or it holds commands and the log does not have
+    /// its initial membership yet.
     /// </summary>
     NotWanted,
 }

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>The state of an election.</summary>
+/// <summary>The result of counting the votes received so far. <c>Open</c> means that the election is still undecided.</summary>
 internal enum VoteTally
 {
     Open,

@@ -87,7 +87,10 @@ public sealed partial class RaftNode
     /// </summary>
     public MembershipRecord? Membership => _state.Members;
 
-    /// <summary>The log index of the effective membership, or zero if it is provisional.</summary>
+    /// <summary>
+    /// The log index of the effective membership, or zero if there is none or it is the bootstrap membership that is not in the
+    /// log yet.
+    /// </summary>
     public LogIndex MembershipIndex => _state.Membership.CurrentIndex;
 
     /// <summary>
@@ -106,13 +109,14 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Whether this node is a leader that has not proposed anything in its term. The runtime must then propose
-    /// <see cref="LogEntry.TermStart"/> or any other entry. False for an empty log, where <see cref="WantsMembership"/> comes
-    /// first.
+    /// <see cref="LogEntry.TermStart"/> or any other entry. False if the log is empty, because the first entry must be the
+    /// membership from <see cref="WantsMembership"/>.
     /// </summary>
     public bool WantsTermStart => Role == Role.Leader && _state.IsBootstrapped && !_replication.TermStarted;
 
     /// <summary>
-    /// The membership that the runtime should propose now (initial, swap, promotion, or leaving a joint membership), or null.
+    /// The membership that the runtime should propose now, or null if there is none. It may be the initial membership, or the
+    /// next step in adding, promoting, removing or replacing a member.
     /// </summary>
     public MembershipRecord? WantsMembership => _changes.Wanted;
 
@@ -127,9 +131,9 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Set by the caller while the log is intact but the state that precedes it is being fetched. The node votes normally,
-    /// because it has every entry that it acknowledged. It only campaigns after a long time without a leader, for example if no
-    /// other node has all committed entries.
+    /// Set by the caller while the log is intact but the state machine that precedes it is being fetched from a peer. The node
+    /// votes normally, because it has every entry that it acknowledged. It only campaigns after a long time without a leader, for
+    /// example if no other node has all committed entries.
     /// </summary>
     public bool LacksState
     {
@@ -175,8 +179,8 @@ public sealed partial class RaftNode
     public bool IsCheckpointWanted => _state.WantsCheckpoint || _replication.IsCheckpointWanted();
 
     /// <summary>
-    /// False on a leader if only a minority of voters have disk space, so that new work would use up the reserve for finishing
-    /// jobs.
+    /// False on a leader if only a minority of voters have disk space. New work would then use up the space that is reserved for
+    /// finishing jobs.
     /// </summary>
     public bool HasCapacity => _replication.HasCapacity();
 
@@ -203,7 +207,6 @@ public sealed partial class RaftNode
         }
     }
 
-    /// <summary>Handles any timeouts that are due.</summary>
     public void Tick(long nowMs)
     {
         AdvanceTo(nowMs);
@@ -398,7 +401,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// If the peer is the leader, ends leader stickiness and lets this node campaign within 30 ms (fast failover).
+    /// Reports that the connection to a peer closed. If the peer is the leader, this node may immediately vote for other
+    /// candidates, and campaigns within 30 ms instead of waiting for an election timeout.
     /// </summary>
     public void ConnectionClosed(NodeId peer, long nowMs)
     {
@@ -423,8 +427,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Reports that a peer now runs as a new, blank incarnation. A leader automatically swaps it into the membership. The caller
-    /// must repeat the report to each new leader.
+    /// Reports that a peer lost its data and now runs as a new incarnation. A leader automatically replaces the old incarnation
+    /// with it in the membership. The caller must repeat the report to each new leader.
     /// </summary>
     public void PeerIncarnation(NodeId peer, Incarnation seen, MemberInfo info, long nowMs)
     {
@@ -528,7 +532,10 @@ public sealed partial class RaftNode
         BecomeFollower(NodeId.None);
     }
 
-    /// <summary>Called after any input that may have advanced the leader's commit index or a follower's match index.</summary>
+    /// <summary>
+    /// Continues a leadership transfer, and steps down if this leader's removal has been committed. Called after any input that
+    /// may have advanced the commit index or a follower's match index.
+    /// </summary>
     private void AdvanceLeadership()
     {
         if (Role != Role.Leader)

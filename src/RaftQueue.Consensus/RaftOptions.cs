@@ -12,7 +12,8 @@ public sealed record RaftOptions
     public required ShardId Shard { get; init; }
 
     /// <summary>
-    /// A follower campaigns after one to two times this duration without a leader. Also the duration of leader stickiness.
+    /// The election timeout. A follower campaigns after one to two times this duration without a leader, and ignores candidates
+    /// for this long after hearing from its leader.
     /// </summary>
     public int ElectionTimeoutMs { get; init; } = 300;
 

@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus;
 
-/// <summary>The state that recovery found. All entries in the stored log are durable at this point.</summary>
+/// <summary>
+/// The persistent state from which a Raft node starts, as recovered from disk. All entries in the stored log are durable at this
+/// point.
+/// </summary>
 public sealed record RaftStart
 {
     /// <summary>
@@ -24,8 +27,9 @@ public sealed record RaftStart
     public MembershipRecord? CheckpointMembership { get; init; }
 
     /// <summary>
-    /// If the log is corrupt, the last entry that it may have held. Until the log is at least that up to date again (Raft thesis
-    /// 3.6.1), the node does not campaign, and only votes for candidates that are.
+    /// If the log lost entries to corruption, the last entry that it may have held, otherwise null. Until the log is at least
+    /// that up to date again (Raft thesis 3.6.1), the node does not campaign, and only votes for candidates whose logs reach this
+    /// entry.
     /// </summary>
     public (Term Term, LogIndex Index)? VoteFloor { get; init; }
 }

@@ -12,7 +12,7 @@ internal sealed class Reads(NodeState state)
     private readonly Queue<Pending> _pending = new();
     private ulong _roundGeneration;
 
-    /// <summary>The latest round that was sent.</summary>
+    /// <summary>The number of the latest heartbeat round that was sent.</summary>
     public ulong Round { get; private set; }
 
     public int Count => _pending.Count;
@@ -68,7 +68,10 @@ internal sealed class Reads(NodeState state)
         return _pending.TryPeek(out Pending waiting) && waiting.Round > Round && Confirmed >= Round;
     }
 
-    /// <summary>Called after the process was paused. Replies to earlier rounds no longer grant any reads.</summary>
+    /// <summary>
+    /// Called after the process was paused. Moves all pending reads to the next heartbeat round, because replies from before the
+    /// pause no longer prove leadership.
+    /// </summary>
     public void ResumeAfterPause()
     {
         for (int i = _pending.Count; i > 0; i--)

@@ -70,7 +70,8 @@ public sealed class JobContext
     }
 
     /// <inheritdoc cref="JobRun.Then"/>
-    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
+    // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
+    [OverloadResolutionPriority(1)]
     public void Then(string queue, NewJob job) => _run.Then(queue, job);
 
     /// <summary>
@@ -82,7 +83,8 @@ public sealed class JobContext
         _run.Then(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>
-    [OverloadResolutionPriority(1)] // A NewJob is never treated as a payload.
+    // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
+    [OverloadResolutionPriority(1)]
     public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>

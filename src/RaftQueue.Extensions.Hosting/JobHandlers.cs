@@ -10,7 +10,10 @@ internal sealed class JobHandlers
     private readonly Dictionary<string, Registration> _byType = new(StringComparer.Ordinal);
     private readonly Registration? _untyped;
 
-    /// <exception cref="InvalidOperationException">Two handlers claim the same jobs.</exception>
+    /// <summary>Indexes a queue's handlers by job type.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// Two handlers are registered for the same job type, or both have no type.
+    /// </exception>
     public JobHandlers(string queue, IReadOnlyList<Registration> registrations)
     {
         Queue = queue;
@@ -28,7 +31,7 @@ internal sealed class JobHandlers
             Claim(handler, handler.DerivedTypes.Where(type => !claimed.Contains(type)));
     }
 
-    /// <param name="Queue">The queue name.</param>
+    /// <summary>A job handler that was registered with <c>AddJobHandler</c>.</summary>
     /// <param name="Types">
     /// The <see cref="Job.Type"/> values that the handler accepts. Empty if the payload type has no job type name.
     /// </param>
@@ -90,8 +93,8 @@ internal sealed class JobHandlers
         await handle().ConfigureAwait(false);
         return context.Outcome;
 
-        // A filter may catch the handler's exception or call the handler again. Only the last call's follow-ups count,
-        // and a call that threw has not succeeded.
+        // A filter may catch the handler's exception or call the handler again. Keep only the follow-up jobs of the last call
+        // and, if it threw, only those requested with ThenIfDead.
         async Task CallHandlerAsync()
         {
             int count = followUpsBefore ??= run.FollowUpCount;

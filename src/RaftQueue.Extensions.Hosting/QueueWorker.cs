@@ -49,7 +49,8 @@ internal sealed class QueueWorker(
             }
             catch (Exception exception)
             {
-                // An unhandled exception in a hosted service would stop the application, and a missing worker could go unnoticed.
+                // Log the error and restart the worker. An unhandled exception would stop the whole application, and a worker
+                // that exited silently could go unnoticed.
                 failingQueues[handlers.Queue] = exception;
                 logger.LogError(exception, "The worker for queue {Queue} failed and will restart in 30 seconds", handlers.Queue);
                 await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -58,8 +59,8 @@ internal sealed class QueueWorker(
     }
 
     /// <summary>
-    /// Returns the delay for releasing a job that has no handler here: half the time since it was first released, so that another
-    /// worker can pick it up soon.
+    /// Returns the delay for releasing a job that has no handler in this application. The delay is half the time since the job
+    /// was first released, between one second and five minutes, so it starts short and grows while no worker handles the job.
     /// </summary>
     internal static TimeSpan GetReleaseDelay(Job job)
     {

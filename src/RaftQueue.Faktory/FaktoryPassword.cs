@@ -26,7 +26,9 @@ public sealed class FaktoryPassword
 
     private string Salt { get; }
 
-    /// <summary>The iteration count and salt for the greeting, as JSON object fields.</summary>
+    /// <summary>
+    /// The hash iteration count and the salt, formatted as JSON fields for the greeting that the server sends to a new client.
+    /// </summary>
     internal string Fields => string.Create(CultureInfo.InvariantCulture, $"\"i\":{Iterations},\"s\":\"{Salt}\"");
 
     /// <summary>Verifies the client's hexadecimal hash in constant time.</summary>

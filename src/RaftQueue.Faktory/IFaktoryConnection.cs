@@ -2,7 +2,9 @@ using System.IO.Pipelines;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>A client connection, with the admission control of the server that accepted it.</summary>
+/// <summary>
+/// A Faktory client's connection, together with the connection and memory limits of the server that accepted it.
+/// </summary>
 public interface IFaktoryConnection
 {
     IDuplexPipe Transport { get; }
@@ -17,7 +19,8 @@ public interface IFaktoryConnection
     void End();
 
     /// <summary>
-    /// Returns false while the connection limit is reached, in which case this connection may only finish work.
+    /// Returns whether this connection may start new work, such as a push or a fetch. False while the server is at its connection
+    /// limit; commands that finish jobs are still allowed.
     /// </summary>
     bool MayBeginWork();
 

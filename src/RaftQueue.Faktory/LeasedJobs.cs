@@ -10,9 +10,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Faktory;
 
 /// <summary>
-/// Finds a job's lease by its <c>jid</c>, which is the only identifier that a worker sends when it finishes. Leases granted by
-/// this process are cached. Those granted by another node, or before a restart, are found by scanning the leased jobs.
-/// Thread-safe.
+/// Finds a job's lease by its Faktory job id (<c>jid</c>), which is the only identifier that a worker sends with ACK or FAIL.
+/// Leases granted by this process are cached. Those granted by another node, or before a restart, are found by scanning the
+/// leased jobs. Thread-safe.
 /// </summary>
 internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
 
     private const int JobsPerPage = 1000;
 
-    /// <summary>A slow worker may still finish a job after its lease has expired.</summary>
+    /// <summary>How long a lease stays cached after it expires, because a slow worker may still finish the job.</summary>
     private static readonly TimeSpan RetentionAfterExpiry = TimeSpan.FromHours(1);
 
     private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedLeases });
@@ -83,9 +83,10 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
         return null;
     }
 
-    /// <param name="Token">The lease token.</param>
+    /// <summary>A cached lease.</summary>
     /// <param name="Worker">
-    /// The lease holder. A slow worker that held the job earlier must not finish it on this worker's behalf.
+    /// The id of the worker that holds the lease. It is checked so that a slow worker that held the job earlier cannot finish it
+    /// with this lease.
     /// </param>
     private sealed record Lease(LeaseToken Token, byte[] Worker);
 

@@ -8,7 +8,6 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory;
 
-/// <summary>Validates and enumerates the queue names that Faktory clients use.</summary>
 internal static class QueueNames
 {
     /// <summary>The queue that is used if a job or a fetch does not name one.</summary>

@@ -1,6 +1,5 @@
 namespace RaftQueue.Import;
 
-/// <summary>Configures an import.</summary>
 public sealed record ImportOptions
 {
     /// <summary>The queues to import. If empty, all queues are imported.</summary>

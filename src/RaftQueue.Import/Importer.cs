@@ -35,12 +35,13 @@ public sealed class Importer : IAsyncDisposable
     }
 
     /// <summary>
-    /// False if identical jobs cannot be distinguished. A second copy would duplicate them all, so they can only be moved.
+    /// Whether jobs can be imported without deleting them from Redis. False if the source has no job ids, because a repeated
+    /// import could then not recognize the jobs and would duplicate them.
     /// </summary>
     public bool CanCopy => _source.HasIds;
 
+    /// <summary>Connects to the Redis server of a queue system.</summary>
     /// <param name="source"><c>sidekiq</c>, <c>resque</c>, <c>celery</c>, <c>rq</c> or <c>bullmq</c>.</param>
-    /// <param name="address">The address of the source's Redis server.</param>
     /// <exception cref="IOException">Redis is unreachable, or authentication failed.</exception>
     public static Task<Importer> ConnectAsync(string source, RedisAddress address)
     {

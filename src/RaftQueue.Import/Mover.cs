@@ -97,7 +97,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private static void Skip(QueueTally tally, SourceJob job, string reason)
     {
-        // Some reasons include the size of the job, so the number of distinct reasons must be capped.
+        // Some reasons include the size of the job, so cap the number of distinct reasons to keep the report short.
         if (tally.Skipped.Count >= MaxReasons && !tally.Skipped.ContainsKey(reason))
             reason = "has another problem";
         SkippedJobs others = tally.Skipped.TryGetValue(reason, out SkippedJobs known) ? known : new SkippedJobs(0, job.Id);
@@ -136,7 +136,8 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
         for (int i = 0; i < jobs.Length; i++)
         {
-            // If a trial import was purged from the cluster, the original jobs must not be deleted from Redis.
+            // An earlier import added this job, but it has since been cancelled or purged in the cluster. Keep the original in
+            // Redis, because it is the only remaining copy.
             if (enqueued[i] is { Duplicate: true, State: JobState.Cancelled })
             {
                 Skip(tally, jobs[i], "was imported before, and then cancelled or deleted in the cluster");
@@ -202,7 +203,10 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     private Task<long> LengthAsync(RedisCollection collection) =>
         collection.Next == ReadEnd.Lowest ? redis.SortedSetLengthAsync(collection.Key) : redis.ListLengthAsync(collection.Key);
 
-    /// <summary>Reads the next entries, after those that remain in Redis.</summary>
+    /// <summary>
+    /// Reads the next entries of a collection, skipping the first <paramref name="skipped"/>, which were already processed but
+    /// remain in Redis.
+    /// </summary>
     private async Task<IReadOnlyList<Entry>> ReadAsync(RedisCollection collection, long skipped, long count, string? counter)
     {
         long last = skipped + count - 1;
@@ -253,13 +257,13 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     }
 
     /// <summary>Atomically removes imported jobs from Redis.</summary>
-    /// <param name="collection">The collection to remove them from.</param>
     /// <param name="moved">The jobs that the cluster has stored.</param>
-    /// <param name="counter">The counter key, for sources without job ids.</param>
+    /// <param name="counter">The key of the sequence counter, for sources without job ids.</param>
     /// <param name="count">
-    /// The counter's value when the jobs were numbered. If a concurrent import has changed it, this returns false.
+    /// The counter's value when the jobs were numbered. If a concurrent import has changed it, nothing is removed and the result
+    /// is false.
     /// </param>
-    /// <param name="consumed">How many sequence numbers have been used.</param>
+    /// <param name="consumed">The amount by which to advance the counter.</param>
     private async Task<bool> RemoveAsync(
         RedisCollection collection,
         List<SourceJob> moved,

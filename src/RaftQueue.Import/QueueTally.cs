@@ -15,14 +15,14 @@ public sealed class QueueTally
     /// <summary>The number of jobs that an earlier import had already added. They are not included in the other counts.</summary>
     public long AlreadyImported { get; internal set; }
 
-    /// <summary>The number of imported schedules.</summary>
     public long Schedules { get; internal set; }
 
     /// <summary>The jobs that were not imported and remain only in Redis, by reason.</summary>
     public IDictionary<string, SkippedJobs> Skipped { get; } = new SortedDictionary<string, SkippedJobs>(StringComparer.Ordinal);
 
     /// <summary>
-    /// Whether the source queue uses priorities. Jobs without one ran first in the source, so they are imported with priority 9.
+    /// Whether the source queue uses priorities. In the source, jobs without a priority run first, so they are imported with the
+    /// highest priority, 9.
     /// </summary>
     public bool HasPriorities { get; internal set; }
 }

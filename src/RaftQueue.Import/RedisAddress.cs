@@ -22,7 +22,7 @@ public sealed class RedisAddress
     }
 
     /// <summary>
-    /// Returns null if the address is invalid. Callers must not display the input, which may contain a password.
+    /// Parses a Redis URL, or returns null if it is invalid. Callers must not display the input, which may contain a password.
     /// </summary>
     public static RedisAddress? Parse(string text)
     {

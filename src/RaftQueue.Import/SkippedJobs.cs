@@ -1,6 +1,4 @@
 namespace RaftQueue.Import;
 
-/// <summary>Jobs that were skipped for the same reason.</summary>
-/// <param name="Count">The number of jobs.</param>
-/// <param name="FirstId">The id of the first one.</param>
+/// <summary>The number of jobs that were skipped for one reason, and the id of the first as an example.</summary>
 public readonly record struct SkippedJobs(long Count, string FirstId);

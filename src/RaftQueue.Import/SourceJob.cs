@@ -5,9 +5,7 @@ using RaftQueue.Client;
 namespace RaftQueue.Import;
 
 /// <summary>The result of converting a Redis entry: a job, a schedule, or a reason to skip it.</summary>
-/// <param name="Entry">The original Redis entry.</param>
-/// <param name="Queue">The job's queue.</param>
-/// <param name="Id">Identifies the job in messages.</param>
+/// <param name="Id">Identifies the job in messages to the user.</param>
 internal sealed record SourceJob(Entry Entry, string Queue, string Id)
 {
     private const int MaxKeyBytes = 256;
@@ -19,16 +17,19 @@ internal sealed record SourceJob(Entry Entry, string Queue, string Id)
 
     public NewJob? Job { get; init; }
 
-    /// <summary>If the job was created in advance by a schedule, that schedule.</summary>
+    /// <summary>The schedule to import instead of a job, if the entry is the next run of a recurring schedule.</summary>
     public NewSchedule? Schedule { get; init; }
 
     /// <summary>The reason why the job is not imported.</summary>
     public string? SkipReason { get; init; }
 
-    /// <summary>False if the entry refers to a job that has expired or moved elsewhere.</summary>
+    /// <summary>
+    /// Whether there is anything to import or report. False if the entry refers to a job that has expired or was requeued as
+    /// another entry.
+    /// </summary>
     public bool IsJob => Job is not null || Schedule is not null || SkipReason is not null;
 
-    /// <summary>The Redis keys that belong only to this job.</summary>
+    /// <summary>The Redis keys that belong only to this job, which are deleted when it is moved.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
 
     /// <summary>Builds a unique key that identifies the same job in every import.</summary>

@@ -11,7 +11,8 @@ namespace RaftQueue.Import;
 internal static class SourceMetadata
 {
     /// <summary>
-    /// Leaves space for other headers within the server's limit of 4,096 bytes. Longer fields, such as backtraces, are dropped.
+    /// The maximum size of the metadata, which leaves space for other headers within the server's limit of 4,096 bytes. Fields
+    /// that do not fit, such as backtraces, are dropped.
     /// </summary>
     private const int MaxBytes = 3500;
 

@@ -7,12 +7,13 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Operations on the dependencies of jobs, in any shard. Thread-safe.</summary>
+/// <summary>Reads a job's dependencies, and prepares dependencies on jobs in other shards. Thread-safe.</summary>
 public sealed class DependencyService(Node node)
 {
     /// <summary>
-    /// Prepares an enqueue that depends on jobs of other shards: see <see cref="HoldDependenciesCommand"/>. Adds the jobs that do
-    /// not exist to <paramref name="missing"/>. Returns the outcome of a command that did not succeed, or null if all did.
+    /// Asks the shards of the given jobs to retain their outcomes, because a job that depends on them is about to be enqueued in
+    /// another shard (see <see cref="HoldDependenciesCommand"/>). Adds the jobs that do not exist to <paramref name="missing"/>.
+    /// Returns the outcome of a command that did not succeed, or null if all did.
     /// </summary>
     public async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {

@@ -28,9 +28,10 @@ public sealed class IdempotencyKey
     /// <summary>Returns whether the key consists of 1 to 128 printable ASCII characters.</summary>
     public static bool IsValid(string key) => key.Length is >= 1 and <= MaxLength && key.All(c => c is >= ' ' and <= '~');
 
+    /// <summary>Hashes a request's idempotency key and body.</summary>
     /// <param name="caller">The client's name, or empty if it is anonymous.</param>
     /// <param name="path">The request path, without the query.</param>
-    /// <param name="key">A valid key.</param>
+    /// <param name="key">A key that passes <see cref="IsValid"/>.</param>
     /// <param name="body">The body as it was received.</param>
     public static IdempotencyKey Of(string caller, string path, string key, ReadOnlySpan<byte> body)
     {

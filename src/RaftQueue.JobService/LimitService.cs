@@ -12,8 +12,8 @@ namespace RaftQueue.JobService;
 public sealed class LimitService(Node node)
 {
     /// <summary>
-    /// Sets a limit, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, repeating the call
-    /// completes it.
+    /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, the call
+    /// can be repeated to update the rest.
     /// </summary>
     public async Task<ShardOutcomes> PutAsync(byte[] name, Limit? limit)
     {
@@ -37,7 +37,8 @@ public sealed class LimitService(Node node)
         );
 
     /// <summary>
-    /// Turns the <see cref="LimitView"/>s of all shards into one read with one view per name, in ordinal order.
+    /// Merges the <see cref="LimitView"/> lists that were read from all shards into a single read result with one view per limit,
+    /// ordered by name.
     /// </summary>
     public static ReadOutcome[] Combine(ReadOutcome[] reads) =>
         [reads[0] with { Result = Sum(reads.Select(read => read.Result)) }];
@@ -60,7 +61,8 @@ public sealed class LimitService(Node node)
         );
 
     /// <summary>
-    /// Adds up the leased jobs of views with the same name. The setting is that of the first shard that has one.
+    /// Merges the shards' views of each limit by summing their running jobs. The limit's settings are taken from the first shard
+    /// that has it.
     /// </summary>
     private static byte[] Sum(IEnumerable<ReadOnlyMemory<byte>> viewsOfShards)
     {

@@ -10,7 +10,7 @@ public sealed record OperationName(IReadOnlyList<OperationId> Parts)
 {
     private const char Separator = '~';
 
-    /// <summary>Returns null for any text that <see cref="ToString"/> could not have produced.</summary>
+    /// <summary>Parses an operation id. Returns null for any text that <see cref="ToString"/> could not have produced.</summary>
     public static OperationName? Parse(string text, int shards)
     {
         string[] parts = text.Split(Separator, shards);

@@ -60,8 +60,8 @@ public sealed class OperationService(Node node)
         ]);
 
     /// <summary>
-    /// A part that finished long ago may have expired while others are still running. The operation is visible as long as any
-    /// part runs.
+    /// Sums the progress of an operation's parts, in which null represents a part that no longer exists. A finished part may
+    /// expire while others are still running, so the result is only null if a part is missing and none is running.
     /// </summary>
     internal static OperationView? Sum(IReadOnlyList<OperationView?> parts)
     {

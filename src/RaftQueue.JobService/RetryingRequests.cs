@@ -6,12 +6,10 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>
-/// Submits requests on behalf of clients of other queue protocols. While there is no leader, a request is held and retried for up
-/// to 20 seconds, because these clients tolerate few errors, and some exit their process. Thread-safe.
+/// Submits requests for the front ends of other queue protocols, such as SQS and Faktory. While there is no leader, a request is
+/// held and retried for up to 20 seconds, because the clients of these protocols tolerate few errors, and some exit their
+/// process. Thread-safe.
 /// </summary>
-/// <param name="node">The node that received the request.</param>
-/// <param name="leases">The node's lease service.</param>
-/// <param name="clock">The node's clock.</param>
 /// <param name="stopping">Signaled when the node is stopping, which ends all retries.</param>
 public class RetryingRequests(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
 {
@@ -20,7 +18,8 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
     private const long CapacityWaitMs = 10_000;
 
     /// <summary>
-    /// Without a leader, a lease request takes at least this long, because idle clients poll again immediately.
+    /// The minimum time that a lease request keeps retrying while there is no leader. An idle client polls again immediately, so
+    /// a quicker empty response would cause a busy loop.
     /// </summary>
     private const long MinLeaseMicroseconds = 500_000;
 
@@ -65,11 +64,10 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
         RetryAsync(read, static outcome => outcome.Decided, aborted);
 
     /// <summary>
-    /// Waits for jobs. An outage does not prolong the wait; it simply yields no jobs. The outcome is a grant, an empty result or
-    /// an error.
+    /// Leases jobs, waiting up to <paramref name="waitMs"/> for one to become available. Transient failures are retried within
+    /// that time and do not extend it. The outcome is a grant, an empty result or an error.
     /// </summary>
     /// <param name="createRequest">Creates the request, given the remaining wait in milliseconds.</param>
-    /// <param name="waitMs">How long to wait.</param>
     /// <param name="aborted">Signaled when the client disconnects.</param>
     public async Task<LeaseOutcome> LeaseAsync(Func<long, LeaseParameters> createRequest, long waitMs, CancellationToken aborted)
     {

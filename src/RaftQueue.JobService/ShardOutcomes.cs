@@ -7,7 +7,8 @@ namespace RaftQueue.JobService;
 public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
 {
     /// <summary>
-    /// The outcome that represents the whole request. It is the worst one, except that "not found" in a shard ranks lowest.
+    /// The outcome to report for the whole request, which is the most severe of the shards' outcomes. "Not found" ranks below
+    /// success, so it is only reported if no shard has the schedule or limit.
     /// </summary>
     public CommandOutcome Overall { get; } = all.MaxBy(Severity);
 

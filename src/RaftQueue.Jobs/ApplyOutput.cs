@@ -11,11 +11,15 @@ public sealed class ApplyOutput : IDisposable
 {
     private const int MaxResultBytes = 1024 * 1024 * 1024;
 
-    /// <summary>The budget for rendering awaited jobs. Beyond it, waiting readers read the job themselves.</summary>
+    /// <summary>
+    /// The maximum total size of the encoded jobs in <see cref="Awaited"/>. Beyond it, a reader that waits for a job to finish
+    /// must read the job itself.
+    /// </summary>
     internal const int MaxAwaitedBytes = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Beyond this many rendered bytes, replays of keyed requests get an unknown outcome, and receive their result on a retry.
+    /// The size of the encoded results beyond which the stored result of a repeated idempotency key is no longer returned. Such a
+    /// request gets an unknown outcome, and receives its result when it is retried.
     /// </summary>
     internal const int MaxReplayedBytes = 16 * 1024 * 1024;
 
@@ -31,10 +35,13 @@ public sealed class ApplyOutput : IDisposable
 
     private long _largeResultBytes;
 
-    /// <summary>The local incarnation. Results are only rendered for commands that originated here.</summary>
+    /// <summary>
+    /// This node's incarnation. Results are only encoded for commands that were submitted on this node, because only those have a
+    /// caller waiting here.
+    /// </summary>
     public Incarnation Local { get; set; }
 
-    /// <summary>The rendered results, in command order.</summary>
+    /// <summary>The results of the commands that were submitted on this node, in command order.</summary>
     public List<CommandResult> Results { get; } = [];
 
     /// <summary>The result code of every command from any origin, in command order.</summary>
@@ -53,8 +60,9 @@ public sealed class ApplyOutput : IDisposable
     public List<GrantOutcome> Grants { get; } = [];
 
     /// <summary>
-    /// The queues in which a job became ready, or was scheduled within reach of a pull-ahead. Each appears at most once until
-    /// <see cref="Clear"/>. The arrays belong to the store and must not be modified.
+    /// The queues whose waiting lease requests should be woken, because a job became ready or was scheduled soon enough for a
+    /// request with <c>pullAheadMs</c>. Each appears at most once until <see cref="Clear"/>. The arrays belong to the store and
+    /// must not be modified.
     /// </summary>
     public List<byte[]> QueueWakes { get; } = [];
 
@@ -64,15 +72,18 @@ public sealed class ApplyOutput : IDisposable
     public List<JobId>? Created { get; init; }
 
     /// <summary>
-    /// The jobs that operations processed at the end of the entry, in order, as the operation's number and the job's sequence;
-    /// sequence 0 marks the end of an operation. Null unless a checker asks for them.
+    /// The jobs that purges, redrives and bulk changes processed at the end of the entry, in order, as the operation's number and
+    /// the job's sequence. Sequence 0 marks the end of an operation. Null unless a test checker requests them.
     /// </summary>
     public List<(ulong Operation, ulong Sequence)>? OperationSteps { get; init; }
 
     /// <summary>The jobs that succeeded, died or were cancelled, or were deleted before finishing.</summary>
     public List<JobId> Finished { get; } = [];
 
-    /// <summary>For each lease, how long the job had been due, in ms. The arrays belong to the store.</summary>
+    /// <summary>
+    /// For each job that was leased, its queue name and how long it had been due, in ms. The name arrays belong to the store and
+    /// must not be modified.
+    /// </summary>
     public List<(byte[] Queue, long Milliseconds)> Waited { get; } = [];
 
     /// <summary>The duration of each attempt that ended, in ms, excluding released attempts.</summary>
@@ -81,7 +92,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>Returns whether a local reader is waiting for a job to finish. Null if there are no such readers.</summary>
     public Func<JobId, bool>? IsAwaited { get; init; }
 
-    /// <summary>The awaited jobs among <see cref="Finished"/>, each encoded as a <see cref="Views.JobView"/>.</summary>
+    /// <summary>
+    /// The jobs in <see cref="Finished"/> that a local reader is waiting for, each encoded as a <see cref="Views.JobView"/>.
+    /// </summary>
     public Dictionary<JobId, byte[]> Awaited { get; } = [];
 
     internal long AwaitedBytes { get; set; }
@@ -91,10 +104,13 @@ public sealed class ApplyOutput : IDisposable
     /// </summary>
     public bool CheckpointStarted { get; internal set; }
 
-    /// <summary>The memory that the rendered results use.</summary>
+    /// <summary>The total size of the encoded results, including large ones in their own arrays.</summary>
     internal long RenderedBytes => Buffer.Length + _largeResultBytes;
 
-    /// <summary>Distinguishes one drain from the next, so that each wake-up is reported once per drain.</summary>
+    /// <summary>
+    /// A counter that <see cref="Clear"/> increments, which is used to add each queue to <see cref="QueueWakes"/> only once in
+    /// between.
+    /// </summary>
     internal ulong Generation { get; private set; } = 1;
 
     /// <summary>Returns an encoded result that is valid until <see cref="Clear"/>.</summary>

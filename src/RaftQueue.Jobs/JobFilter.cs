@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct JobFilter
 {
-    private const int FieldCount = 8; // Optionally followed by retrying and the group.
+    private const int FieldCount = 8; // Not counting the optional trailing fields, Retrying and Group.
     internal const int AllStates = (1 << JobStates.Count) - 1;
 
     /// <summary>The queue, or empty for all queues.</summary>
@@ -36,7 +36,7 @@ public ref struct JobFilter
     public bool? Retrying;
     public ReadOnlySpan<byte> Group;
 
-    /// <summary>Whether the filter matches every job.</summary>
+    /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
     public readonly bool IsEmpty =>
         Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
 

@@ -19,7 +19,9 @@ public static class JobLimits
     public const int MaxWorkerBytes = 256;
     public const int MaxGroupBytes = 256;
 
-    /// <summary>The maximum number of slots in a group.</summary>
+    /// <summary>
+    /// The maximum value of a queue's <c>groupConcurrency</c>, the number of jobs in one group that may run concurrently.
+    /// </summary>
     public const int MaxGroupConcurrency = 1_000;
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
@@ -28,8 +30,9 @@ public static class JobLimits
     public const int MaxPayloadBytes = 14 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum size of a payload or result in a command's response. A larger one is omitted and must be read separately,
-    /// because any number of commands can refer to one job, and each response with an idempotency key is stored.
+    /// The maximum size of a payload or result that is included in a command's response. A larger one is omitted and must be read
+    /// separately. The limit is needed because any number of commands can refer to one job, and each response with an idempotency
+    /// key is stored.
     /// </summary>
     public const int MaxInlineBytes = 4096;
 
@@ -58,8 +61,8 @@ public static class JobLimits
     public const int MaxRowsPerCommand = 100_000;
 
     /// <summary>
-    /// The total size of the jobs that the lease requests of one entry are granted. The first job is granted regardless of its
-    /// size.
+    /// The maximum total size of the jobs that are granted to all lease requests in one log entry. The first job is granted
+    /// regardless of its size.
     /// </summary>
     public const long LeasedBytesPerEntry = 16L << 20;
     public const int MaxSettingsBytes = 262_144;
@@ -80,7 +83,9 @@ public static class JobLimits
     /// <summary>A scheduled run that is later than this counts as missed.</summary>
     public const long MissedScheduleMs = 60_000;
 
-    /// <summary>The maximum size of an encoded schedule, which contains its job twice.</summary>
+    /// <summary>
+    /// The maximum size of an encoded schedule, which contains its job twice: as JSON for display and as an enqueue command.
+    /// </summary>
     public const int MaxScheduleBytes = 14 * 1024 * 1024;
     public const int MaxCronBytes = 1_024;
 
@@ -93,8 +98,8 @@ public static class JobLimits
     public const int MaxMessagesInFlight = 512;
 
     /// <summary>
-    /// The number of messages per sending shard whose duplicates are always detected: a batch of dead letters and a batch of
-    /// others.
+    /// The number of recent messages from each other shard that a shard remembers in order to detect duplicates. It covers one
+    /// in-flight batch of dead letters and one of other messages.
     /// </summary>
     public const int ReceiptsPerShard = 2 * MaxMessagesInFlight;
 

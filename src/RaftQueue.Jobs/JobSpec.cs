@@ -9,14 +9,15 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct JobSpec
 {
-    // Plus one with a group, two with dependencies, three with limits, or four for a dead job.
+    // The number of required fields. Up to four optional fields follow: the group, the dependencies, the limits and a dead job's
+    // error.
     private const int FieldCount = 14;
 
     public PayloadKind PayloadKind;
     public ReadOnlySpan<byte> Payload;
     public ReadOnlySpan<byte> ContentType;
 
-    /// <summary>See <see cref="JobContent"/>.</summary>
+    /// <summary>The job's type, tags, headers and source, encoded as a <see cref="JobContent"/> map.</summary>
     public ReadOnlySpan<byte> Content;
     public int? Priority;
     public long? DelayMs;
@@ -49,7 +50,10 @@ public ref struct JobSpec
     /// <summary>The error of a dead job, at most <see cref="JobLimits.MaxErrorBytes"/> bytes. Empty if it is unknown.</summary>
     public ReadOnlySpan<byte> Error;
 
-    /// <summary>Not encoded: set by <see cref="JobDefaults"/> before it fills in the queue's defaults.</summary>
+    /// <summary>
+    /// Records which settings the producer specified. <see cref="JobDefaults"/> sets it before filling in the queue's defaults.
+    /// It is not part of the encoding.
+    /// </summary>
     internal ProducerSettings ProducerSettings;
 
     private readonly int WrittenFields =>

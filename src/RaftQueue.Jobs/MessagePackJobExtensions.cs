@@ -101,7 +101,6 @@ internal static class MessagePackJobExtensions
     public static bool TryReadDurationOrNil(this scoped ref MessagePackReader reader, out long? milliseconds) =>
         reader.TryReadInt64OrNil(out milliseconds) && milliseconds is null or (>= 0 and <= JobLimits.MaxDurationMs);
 
-    /// <summary>Reads a time in Unix ms.</summary>
     public static bool TryReadTimeOrNil(this scoped ref MessagePackReader reader, out long? time) =>
         reader.TryReadInt64OrNil(out time) && time is null or <= JobLimits.MaxTimeMs;
 

@@ -32,12 +32,12 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         ClusterInfo cluster = await client.GetClusterAsync(cancellationToken);
-        // a different set of queues must start from the beginning
+        // The relay's identity includes its queues, so that a relay with a different set of queues ignores the saved position.
         string relay = string.Join('/', queues.Order(StringComparer.Ordinal).Prepend(cluster.ClusterId));
         (string Event, DateTimeOffset At)? saved = await topic.FindPositionAsync(relay, cancellationToken);
 
-        // The default position is the start of each shard's log, so the first event is a gap unless the cluster still has all its
-        // events.
+        // Without a saved position, start at the beginning of each shard's log. If the cluster no longer has those events, the
+        // stream starts with a gap event, which causes all retained jobs to be published.
         string after = saved?.Event ?? string.Join('-', cluster.Shards.Select(_ => "0"));
         topic.SavePosition(relay, after, saved?.At ?? DateTimeOffset.UtcNow);
         topic.Confirm(cancellationToken); // verifies that the topic exists before any jobs are sent

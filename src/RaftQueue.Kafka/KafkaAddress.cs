@@ -8,8 +8,6 @@ namespace RaftQueue.Kafka;
 /// <param name="Topic">The topic's name.</param>
 internal sealed partial record KafkaAddress(string Brokers, string Topic)
 {
-    /// <summary>Parses an address.</summary>
-    /// <exception cref="UsageException">The text is not a valid address.</exception>
     public static KafkaAddress Parse(string text) =>
         AddressPattern().Match(text) is { Success: true } parts
             ? new KafkaAddress(parts.Groups["brokers"].Value, parts.Groups["topic"].Value)

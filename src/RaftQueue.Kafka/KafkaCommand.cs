@@ -109,8 +109,6 @@ internal static class KafkaCommand
         return ExitCode.Success;
     }
 
-    /// <summary>Creates the producer for the topic.</summary>
-    /// <exception cref="UsageException">The address or a setting is invalid.</exception>
     private static KafkaTopic Open(ParseResult parsed)
     {
         KafkaAddress address = KafkaAddress.Parse(parsed.GetValue(Address)!);

@@ -34,7 +34,8 @@ internal sealed class KafkaTopic : IDisposable
         _settings = new ClientConfig(settings) { BootstrapServers = address.Brokers };
         var config = new ProducerConfig(_settings)
         {
-            // With several requests in flight, a rejected request could reorder the records of a key or be mistaken for stored.
+            // Allow only one request in flight. Otherwise a rejected request could reorder the records of a key, or its records
+            // could be mistaken for stored ones.
             EnableIdempotence = true,
             MaxInFlight = 1,
             MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
@@ -48,7 +49,7 @@ internal sealed class KafkaTopic : IDisposable
 
     public void Dispose()
     {
-        _producer.Flush(OperationTimeout); // flushes, for example, the last position
+        _producer.Flush(OperationTimeout); // Delivers pending records, such as the last position.
         _producer.Dispose();
     }
 
@@ -214,7 +215,7 @@ internal sealed class KafkaTopic : IDisposable
         if (error.Code != ErrorCode.Local_AllBrokersDown)
             _lastError = error.Reason;
         if (error.IsFatal)
-            _rejection ??= error; // pending records fail next, but without this reason
+            _rejection ??= error; // Keep this error as the cause, because the pending records then fail without naming it.
     }
 
     /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>

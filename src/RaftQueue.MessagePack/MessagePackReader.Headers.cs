@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 
 namespace RaftQueue.MessagePack;
 
-/// <summary>Decodes format bytes and lengths.</summary>
 public ref partial struct MessagePackReader
 {
     private static MessagePackType TypeOf(byte code) =>

@@ -17,10 +17,8 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     private readonly ReadOnlySpan<byte> _data = data;
     private int _position;
 
-    /// <summary>The number of bytes consumed so far.</summary>
     public readonly int Position => _position;
 
-    /// <summary>The number of unread bytes.</summary>
     public readonly int Remaining => _data.Length - _position;
 
     public readonly bool IsAtEnd => _position == _data.Length;
@@ -31,7 +29,6 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// <summary>The format byte of the next value or, at the end of the input, a byte that starts no valid value.</summary>
     private readonly byte NextCode => (uint)_position < (uint)_data.Length ? _data[_position] : MessagePackCode.NeverUsed;
 
-    /// <summary>Consumes the next value if it is nil.</summary>
     public bool TryReadNil()
     {
         if (NextCode != MessagePackCode.Nil)

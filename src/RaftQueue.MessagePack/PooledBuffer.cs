@@ -40,7 +40,6 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// </summary>
     public int MaxBytes { get; }
 
-    /// <summary>The number of bytes written.</summary>
     public int Length => _length;
 
     public ReadOnlySpan<byte> WrittenSpan => _array.AsSpan(0, _length);
@@ -118,7 +117,6 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _length += bytes.Length;
     }
 
-    /// <summary>Appends one byte.</summary>
     public void Write(byte value)
     {
         EnsureCapacity(1);

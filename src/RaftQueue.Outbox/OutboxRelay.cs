@@ -25,8 +25,8 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Bounds the time between database calls, so that the database can use a short idle timeout to detect a dead relay and admit
-    /// another.
+    /// The maximum time spent sending rows between two database calls. It lets the database use a short idle timeout to detect a
+    /// dead relay and release its lock.
     /// </summary>
     private static readonly TimeSpan MaxRoundDuration = TimeSpan.FromSeconds(10);
 

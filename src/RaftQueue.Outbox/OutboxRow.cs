@@ -6,11 +6,16 @@ namespace RaftQueue.Outbox;
 /// <summary>An outbox row that is being forwarded to the cluster.</summary>
 internal sealed class OutboxRow
 {
-    /// <summary>A ref is scoped to one request, and rows share a request only by coincidence.</summary>
+    /// <summary>
+    /// The error for a job that uses a <c>#name</c> reference. Such a reference is valid only within one request, and the relay
+    /// groups rows into requests arbitrarily.
+    /// </summary>
     public const string RefsNotAllowed =
         "A job in an outbox cannot have a ref or depend on one (#name). Use job ids in dependsOn.";
 
-    /// <summary>Deliberately generous, because the cluster enforces the actual nesting limit.</summary>
+    /// <summary>
+    /// The maximum JSON depth when parsing a row. It is deliberately generous, because the cluster enforces the actual limit.
+    /// </summary>
     private const int MaxDepth = 1000;
 
     /// <summary>
@@ -24,14 +29,14 @@ internal sealed class OutboxRow
         Id = id;
         Key = "outbox:" + key;
         Queue = queue;
-        // URL normalization removes these path segments
+        // The queue name becomes a URL path segment, and URL normalization would remove these.
         if (queue is "" or "." or "..")
             RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
         try
         {
             Json = WithUnique(Encoding.UTF8.GetBytes(job));
         }
-        // the latter is thrown for a lone surrogate in a property name
+        // InvalidOperationException is thrown for a lone surrogate in a property name.
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
             RejectionReason = $"The job is not a JSON object: {exception.Message}";

@@ -13,8 +13,8 @@ internal sealed class OutboxTable : IAsyncDisposable
     private const int MaxChars = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
 
     /// <summary>
-    /// The lock only keeps other relays from duplicating work; correctness does not depend on it. The server releases it after
-    /// two idle minutes, for example if the relay's machine has failed.
+    /// The SQL that acquires the relay lock. The lock only keeps other relays from duplicating work; correctness does not depend
+    /// on it. The server releases it after two idle minutes, for example if the relay's machine has failed.
     /// </summary>
     private const string LockPostgreSql = """
         select set_config(name, '120000', false) from pg_settings where name = 'idle_session_timeout';
@@ -96,7 +96,8 @@ internal sealed class OutboxTable : IAsyncDisposable
         }
 
         HasMore = chars >= MaxChars || rows.Count == _rowLimit;
-        // otherwise every read would fetch large jobs that do not fit yet
+        // Adapt the row limit to the size of the jobs, so that reads do not keep fetching large rows that do not fit in a
+        // request.
         _rowLimit = chars >= MaxChars ? rows.Count : Math.Min(MaxRows, _rowLimit * 2);
         return rows;
     }

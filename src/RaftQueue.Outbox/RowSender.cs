@@ -86,7 +86,7 @@ internal sealed class RowSender(RaftQueueClient client)
     {
         foreach (RequestError error in rejection.Errors)
         {
-            string[] segments = error.Pointer.Split('/', 4); // /jobs/3/delayMs
+            string[] segments = error.Pointer.Split('/', 4); // For example, /jobs/3/delayMs.
             if (
                 segments.Length < 3
                 || segments[1] != "jobs"

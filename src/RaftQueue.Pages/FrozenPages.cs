@@ -13,7 +13,7 @@ namespace RaftQueue.Pages;
 /// </remarks>
 public sealed class FrozenPages
 {
-    private readonly FrameChain _copied = new(); // handed-over frames that the writer has finished copying
+    private readonly FrameChain _copied = new(); // frames that this checkpoint owned and the writer has finished copying
     private readonly PageEntries _entries;
     private readonly nint[] _chunks;
     private readonly BufferPool _pool;
@@ -62,7 +62,7 @@ public sealed class FrozenPages
     /// <summary>The file that holds evicted pages, or null if there is none.</summary>
     internal CheckpointFile? File { get; }
 
-    /// <summary>The slots of that file that the store uses.</summary>
+    /// <summary>Tracks which slots of <see cref="File"/> the page store uses, or null if there is no file.</summary>
     internal StoreSlots? Slots { get; }
 
     /// <summary>The page table after the changes. It is set on commit.</summary>
@@ -74,19 +74,20 @@ public sealed class FrozenPages
     internal Lock Gate { get; } = new();
 
     /// <summary>
-    /// The writer no longer needs any page up to this number. Written by the checkpoint loop and read by the apply loop.
+    /// The highest page number that the checkpoint writer has copied or skipped; it no longer needs any page up to that one.
+    /// Written by the checkpoint loop and read by the apply loop.
     /// </summary>
     internal uint CopiedThrough => Volatile.Read(ref _copiedThrough);
 
     /// <summary>The changed pages that existed at the time of the freeze. The set is immutable.</summary>
     internal PageSet Changed { get; }
 
-    /// <summary>The pages that had been freed. The set is immutable.</summary>
+    /// <summary>The pages that were freed between the previous freeze and this one. The set is immutable.</summary>
     internal PageSet Freed { get; }
 
     /// <summary>
-    /// The handed-over frames that the writer has not copied yet, by page. Guarded by <see cref="Gate"/> while the snapshot is
-    /// open.
+    /// The frames that preserve the frozen content of pages that were modified or freed after the freeze, until the checkpoint
+    /// writer copies them. Guarded by <see cref="Gate"/> while the snapshot is open.
     /// </summary>
     internal PageFrames HandedOver { get; private set; } = new();
 
@@ -124,8 +125,8 @@ public sealed class FrozenPages
     }
 
     /// <summary>
-    /// Returns whether the writer will still read the page from the frame that its entry names. The caller must hold
-    /// <see cref="Gate"/>.
+    /// Returns whether the checkpoint writer has yet to copy the page from the frame in which the store currently holds it. The
+    /// caller must hold <see cref="Gate"/>.
     /// </summary>
     internal bool NeedsFrameOf(uint page) =>
         _state == FrozenState.Open
@@ -135,7 +136,8 @@ public sealed class FrozenPages
         && !HandedOver.Contains(page);
 
     /// <summary>
-    /// Returns whether the writer will still read the page from a handed-over frame. The caller must hold <see cref="Gate"/>.
+    /// Returns whether the checkpoint writer has yet to copy the page from a frame in <see cref="HandedOver"/>. The caller must
+    /// hold <see cref="Gate"/>.
     /// </summary>
     internal bool NeedsHandedOverFrameOf(uint page) => _state == FrozenState.Open && HandedOver.Contains(page);
 

@@ -24,7 +24,8 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Saved = 1UL << 26;
 
     /// <summary>
-    /// The number of steps after the first that used the page, from 0 to 3. The eviction clock hand decrements it.
+    /// The page's use count, from 0 to 3. Each further step (an applied entry or a read) that accesses the page increments it,
+    /// and each eviction sweep decrements it.
     /// </summary>
     public const ulong UseMask = 3UL << 27;
 
@@ -49,7 +50,6 @@ internal sealed unsafe class PageEntries : IDisposable
 
     ~PageEntries() => NativeMemory.Free(Pointer);
 
-    /// <summary>The address of the first entry.</summary>
     public ulong* Pointer { get; private set; }
 
     public uint Capacity { get; private set; }

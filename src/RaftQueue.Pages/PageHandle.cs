@@ -30,7 +30,6 @@ public unsafe ref struct PageHandle
         _check = check;
     }
 
-    /// <summary>The page's number.</summary>
     public readonly PageNumber Page => new(_page);
 
     /// <summary>The page's 4,096 bytes, for reading.</summary>

@@ -5,7 +5,6 @@ namespace RaftQueue.Pages;
 /// <summary>The number of a page, the same on every replica. Zero is no page; page 1 is the root page.</summary>
 public readonly record struct PageNumber(uint Value)
 {
-    /// <summary>No page.</summary>
     public static PageNumber Null => default;
 
     /// <summary>The page that <see cref="PageStore.Create"/> allocates. It is never freed.</summary>

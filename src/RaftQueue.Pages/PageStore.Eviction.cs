@@ -11,22 +11,29 @@ namespace RaftQueue.Pages;
 public sealed unsafe partial class PageStore
 {
     private const uint HandedOverFlag = 1u << 31; // the frame was handed over to a checkpoint that has yet to copy it
-    private const uint QueuedFlag = 1u << 30; // the frame is a victim that is being written
+
+    // the frame was chosen for eviction, and its page is being written to the file
+    private const uint QueuedFlag = 1u << 30;
     private const uint OwnerPageMask = QueuedFlag - 1;
     private const int MaxBatch = 64;
     private const uint WindowFrames = 1024; // eviction picks the least used pages within a window of this size
     private const int MaxWindows = 4;
 
-    // counts reach 3, so round four finds zeros, and round five finds pages used in the meantime
+    // Use counts are at most 3, so the fourth sweep of a window finds unused pages. The fifth finds pages that were used in the
+    // meantime.
     private const int SweepRounds = 5;
-    private const int UnsyncedBatches = 16; // a multiple of the amount written between two fsyncs
+
+    // eviction forces an fsync once this many times CheckpointOptions.SyncBytes is unsynced
+    private const int UnsyncedBatches = 16;
     private const int PrefetchShare = 8; // prefetching uses at most this fraction (1/n) of memory
-    private const int SpareShare = 16; // this fraction (1/n) of memory is retained above the limit
+
+    // the pool keeps this fraction (1/n) of the frame limit as spare frames before it returns memory to the OS
+    private const int SpareShare = 16;
 
     /// <summary>The maximum number of pages that are prefetched before the first of them is pinned.</summary>
     public const int MaxPrefetchedPages = 256;
 
-    private readonly List<uint> _victims = []; // frames to be written
+    private readonly List<uint> _victims = []; // frames chosen for eviction whose pages must be written to the file first
     private WriteBehindBatch? _ownBatch;
     private uint[] _owners = new uint[1024]; // per frame: its page and the flags above, or 0 if the frame is free
     private ulong _step = 1UL << PageEntries.StepShift;
@@ -49,8 +56,8 @@ public sealed unsafe partial class PageStore
     public const int TableBytesPerPage = 80;
 
     /// <summary>
-    /// The same bound for the file's slot maps: one bit for each of three slots in a dozen maps, doubled to cover old maps that
-    /// have been replaced but not yet garbage collected.
+    /// An upper bound on the memory that the file's slot bitmaps use per state page: one bit for each of three slots in a dozen
+    /// bitmaps, doubled to cover replaced bitmaps that have not been garbage collected yet.
     /// </summary>
     private const int MapBytesPerPage = 12;
 
@@ -60,15 +67,17 @@ public sealed unsafe partial class PageStore
     public bool IsShortOfSpace { get; private set; }
 
     /// <summary>
-    /// See <see cref="CheckpointFile.NeedsMaintenance"/>. It applies only once pages have been evicted to the file, or if the
-    /// file is low on space.
+    /// Whether <see cref="MaintainFile"/> should be called to sync or grow the checkpoint file. This is true only once pages have
+    /// been evicted to the file, or if the file is low on space.
     /// </summary>
     public bool NeedsMaintenance => _file is { NeedsMaintenance: true } file && (_evictionWrites > 0 || file.IsLowOnSpace);
 
-    /// <summary>See <see cref="CheckpointFile.IsLowOnSpace"/>.</summary>
+    /// <summary>
+    /// Whether free disk space is below the reserve for modifying existing state, so that the state should not grow. See
+    /// <see cref="CheckpointFile.IsLowOnSpace"/>.
+    /// </summary>
     public bool HasNoReserve => _file is { IsLowOnSpace: true };
 
-    /// <summary>The store's current statistics.</summary>
     public PageCounters Counters =>
         new(
             AllocatedPages,
@@ -95,7 +104,7 @@ public sealed unsafe partial class PageStore
         }
     }
 
-    /// <summary>The largest number of frames examined by a single search for victims.</summary>
+    /// <summary>The largest number of frames that a single search for pages to evict has examined.</summary>
     internal int MaxVisits => _maxVisits;
 
     /// <summary>Starts a step (an entry or a read). Repeated accesses to a page within one step count as one use.</summary>
@@ -116,7 +125,10 @@ public sealed unsafe partial class PageStore
             IsShortOfSpace = _writeBehindFailed = false;
     }
 
-    /// <summary>See <see cref="CheckpointFile.Maintain"/>. Safe to call from any thread.</summary>
+    /// <summary>
+    /// Syncs the checkpoint file and preallocates space in it as needed. Returns false if too little disk space is available.
+    /// Safe to call from any thread.
+    /// </summary>
     public bool MaintainFile() => _file?.Maintain() ?? true;
 
     private ulong CountUse(ulong entry)
@@ -191,7 +203,9 @@ public sealed unsafe partial class PageStore
         return Admit(page, frame);
     }
 
-    /// <summary>Records that the frame now holds the page.</summary>
+    /// <summary>
+    /// Marks a page as resident after it has been read from the file into the frame, and returns its updated entry.
+    /// </summary>
     private ulong Admit(uint page, uint frame)
     {
         _coldReads++;
@@ -207,7 +221,8 @@ public sealed unsafe partial class PageStore
     /// </summary>
     public void Prefetch(ReadOnlySpan<PageNumber> pages)
     {
-        // Each entry or table lookup is a CPU cache miss. Doing the independent lookups first lets those misses overlap.
+        // Each lookup of a page's location is a CPU cache miss. This first loop discards its results: it only warms the cache, so
+        // that the misses overlap.
         foreach (PageNumber page in pages)
         {
             if (IsCold(page.Value))
@@ -262,7 +277,9 @@ public sealed unsafe partial class PageStore
         return location;
     }
 
-    /// <summary>Discards the saved copy of a page that is about to change.</summary>
+    /// <summary>
+    /// Frees the file slot to which a dirty page was evicted, because the page is about to be changed or freed.
+    /// </summary>
     private void DiscardSavedCopy(uint page)
     {
         TableEntry location = _saved.Remove(page);
@@ -301,8 +318,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Frees frames or queues dirty victims, until there are <paramref name="wanted"/> in total or <paramref name="windows"/>
-    /// windows have been swept.
+    /// Frees the frames of clean pages and queues dirty pages for writing, until <paramref name="wanted"/> pages have been chosen
+    /// for eviction or <paramref name="windows"/> windows of frames have been swept.
     /// </summary>
     private void FindVictims(int wanted, int windows)
     {
@@ -314,9 +331,9 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Sweeps the next window of frames, repeatedly if necessary, until enough frames are free or queued as victims. This evicts
-    /// the least used pages of the window however hot they are, so the cost of a search does not grow with memory size. Returns
-    /// the number of freed frames.
+    /// Sweeps the next window of frames, repeatedly if necessary, until enough frames are free or queued for writing. The
+    /// window's least used pages are evicted even if they are hot, so that the cost of a search does not grow with memory size.
+    /// Returns the number of freed frames.
     /// </summary>
     private int Sweep(int wanted)
     {
@@ -348,7 +365,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Examines the used frame under the clock hand. Returns true if it was freed. A victim that must be written first is queued.
+    /// Tries to evict the page in this frame, and returns true if the frame was freed. A page that must be written to the file
+    /// first is queued for writing instead.
     /// </summary>
     private bool TryDrop(uint frame)
     {
@@ -394,7 +412,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Queues a frame that a checkpoint has yet to copy, so that the checkpoint uses the evicted page in the file instead.
+    /// Queues for eviction a frame that only the checkpoint in progress still needs. The checkpoint then references the evicted
+    /// copy in the file instead of copying the frame.
     /// </summary>
     private void QueueHandedOver(uint frame, uint page)
     {
@@ -402,7 +421,7 @@ public sealed unsafe partial class PageStore
             return; // the frame is about to be released
         lock (frozen.Gate)
         {
-            // If the frame is not listed, it has been copied and is free, or soon will be.
+            // If the checkpoint no longer lists the frame, its writer has copied it, and the frame is free or soon will be.
             if (!frozen.HandedOver.TryGet(page, out uint left) || left != frame)
                 return;
         }
@@ -424,7 +443,7 @@ public sealed unsafe partial class PageStore
         _evictions++;
     }
 
-    /// <summary>Writes the victims synchronously on this loop and frees their frames.</summary>
+    /// <summary>Writes the pages queued for eviction synchronously on the apply loop, and frees their frames.</summary>
     private void WriteVictims()
     {
         if (_wakeWriter is not null)

@@ -9,7 +9,7 @@ public sealed unsafe partial class PageStore
     private PageSet _dirty = new(); // allocated pages that changed since the last freeze
     private PageSet _freed = new(); // pages that were freed since the last freeze and not reallocated
     private PageLocations _saved = new(); // file locations of dirty pages that were written and have not changed since
-    private TableNode? _baseTable; // file locations of all other pages
+    private TableNode? _baseTable; // the last checkpoint's page table, which locates the pages that have not changed since
     private FrozenPages? _frozen;
     private uint _rolledBackThrough; // after an aborted checkpoint, pages below this number are dirty again
     private readonly Queue<PageFrames> _abandonedFrames = new(); // frames from aborted checkpoints that must be released
@@ -75,7 +75,10 @@ public sealed unsafe partial class PageStore
         ReleaseFrame(frame);
     }
 
-    /// <summary>Hands the frame over to the checkpoint if the checkpoint still needs it. The caller must hold the gate.</summary>
+    /// <summary>
+    /// Transfers ownership of the frame to the checkpoint if the checkpoint has yet to copy the page from it. The caller must
+    /// hold <see cref="FrozenPages.Gate"/>.
+    /// </summary>
     private bool TryHandOver(FrozenPages frozen, uint page, uint frame)
     {
         if (!frozen.NeedsFrameOf(page))
@@ -167,8 +170,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Marks the next changes of an aborted checkpoint as dirty again. The remaining pages are still found through the snapshot.
-    /// Returns false when all are done.
+    /// Marks a bounded number of an aborted checkpoint's changes as dirty again, so that the next checkpoint includes them. Until
+    /// a page is reached, the snapshot still locates it. Returns false when all are done.
     /// </summary>
     private bool RollBackSome(FrozenPages frozen)
     {

@@ -44,7 +44,8 @@ public sealed unsafe partial class PageStore
         });
 
     /// <summary>
-    /// Returns the <see cref="TableNode.Hash"/> that this node would have, or 0 if there are no pages below it.
+    /// Returns the <see cref="TableNode.Hash"/> that the page table node at this level and position would have in a checkpoint,
+    /// or 0 if there are no pages below it.
     /// </summary>
     private ulong HashOf(int level, uint number, Func<uint, ulong> hashOfPage)
     {

@@ -61,7 +61,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Collects the batches that have been written, and returns true if others are still in flight. Call this between entries.
+    /// Evicts the pages whose batches the write-behind loop has finished writing, and returns true if other batches are still in
+    /// flight. Call this between log entries.
     /// </summary>
     public bool CollectWrittenBatches()
     {
@@ -118,8 +119,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Replenishes the reserve of free frames by dropping clean pages and submitting dirty ones to the writer. It submits at most
-    /// one full batch per frame taken, so that a single page access never waits for a search for hundreds of victims.
+    /// Replenishes the reserve of free frames by dropping clean pages and submitting dirty ones to the write-behind loop. Each
+    /// call submits at most one full batch, so that a single page access never waits for a search for hundreds of pages to evict.
     /// </summary>
     private void ReplenishReserve()
     {
@@ -140,7 +141,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Whether a batch is available and the reserve would be too small even after all in-flight pages are evicted.
+    /// Whether another write-behind batch should be started: one is idle, and too few frames would be free even after all pages
+    /// being written have been evicted.
     /// </summary>
     private bool NeedsAnotherBatch =>
         _pool.Taken - _pagesInFlight >= _writeBehindThreshold + _batchPages && !_writeBehindFailed && _idleBatches.Count > 0;
@@ -155,7 +157,9 @@ public sealed unsafe partial class PageStore
         _wakeWriter!();
     }
 
-    /// <summary>Copies the victims into the batch in page order, so that adjacent pages get adjacent slots.</summary>
+    /// <summary>
+    /// Copies the pages queued for eviction into the batch in page order, so that adjacent pages get adjacent slots.
+    /// </summary>
     private void Fill(WriteBehindBatch batch)
     {
         _victims.Sort((one, other) => (_owners[one] & OwnerPageMask).CompareTo(_owners[other] & OwnerPageMask));
@@ -212,7 +216,9 @@ public sealed unsafe partial class PageStore
         return true;
     }
 
-    /// <summary>Returns whether the frame is still handed over to the checkpoint in progress.</summary>
+    /// <summary>
+    /// Returns whether the checkpoint that owned this frame when the batch was filled is still in progress and still owns it.
+    /// </summary>
     private bool IsStillHandedOver(WriteBehindBatch batch, int index)
     {
         if (_owners[batch.Frames[index]] != batch.Owners[index])

@@ -50,7 +50,6 @@ public sealed unsafe partial class PageStore : IDisposable
         Grow(2);
     }
 
-    /// <summary>The number of pages in use.</summary>
     public long AllocatedPages => _next - 1 - _free.Count;
 
     /// <summary>
@@ -77,7 +76,6 @@ public sealed unsafe partial class PageStore : IDisposable
         return store;
     }
 
-    /// <summary>Whether the page exists.</summary>
     public bool IsAllocated(PageNumber page) => page.Value < _capacity && (_entry[page.Value] & PageEntries.Allocated) != 0;
 
     /// <summary>Whether the page exists and can be accessed without I/O.</summary>
@@ -127,7 +125,7 @@ public sealed unsafe partial class PageStore : IDisposable
             DetachFrame(number, (uint)(entry & PageEntries.FrameMask));
         _entry[number] = 0;
         _free.Add(number);
-        // Shrink by a bounded amount. After a purge, later calls continue the work.
+        // Lower the upper bound of page numbers by a bounded amount. After a mass deletion, later calls continue the work.
         for (int i = 0; i < _options.StepPages && _next > 2 && _free.Remove(_next - 1); i++)
             _next--;
     }
@@ -228,7 +226,7 @@ public sealed unsafe partial class PageStore : IDisposable
         );
         if ((entry & PageEntries.Resident) == 0)
             entry = ReadIntoMemory(page);
-        // Invalidate any copy that is being written behind.
+        // Clearing the tag invalidates any copy of the page that the write-behind loop is writing.
         entry &= ~PageEntries.BatchTagMask;
         _entry[page] = entry;
         if (!_dirty.Add(page))
@@ -262,7 +260,8 @@ public sealed unsafe partial class PageStore : IDisposable
         SetLimit();
     }
 
-    // A read handle taken while a write handle is active may see its page change. Any other read handle must not.
+    // Returns the hash with which Unpin verifies that a page pinned for reading did not change, or 0 to skip the check. It is
+    // skipped while any write handle is active, because the page may then change legitimately.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ulong ReadCheck(byte* bytes, PageIntent intent) =>
         intent == PageIntent.Write || _writePins > 0 ? 0 : PageHash.OfPage(new ReadOnlySpan<byte>(bytes, PageSize));

@@ -19,7 +19,6 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
     /// <summary>The node's level. A leaf has level 0, and its children are pages.</summary>
     public int Level { get; } = level;
 
-    /// <summary>The node's content, which is one page long.</summary>
     public byte[] Bytes { get; } = bytes;
 
     public TableEntry this[int index] => Entries[index];

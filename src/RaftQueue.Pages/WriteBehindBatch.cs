@@ -17,16 +17,14 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     /// </summary>
     public FrozenPages? Frozen { get; set; }
 
-    /// <summary>The number of pages in the batch.</summary>
     public int Count { get; set; }
 
-    /// <summary>The frames that were copied.</summary>
+    /// <summary>The frame from which each page in the batch was copied.</summary>
     public uint[] Frames { get; } = new uint[pages];
 
-    /// <summary>The owner of each frame at the time of the copy.</summary>
+    /// <summary>The page number and eviction flags of each frame at the time of the copy.</summary>
     public uint[] Owners { get; } = new uint[pages];
 
-    /// <summary>The copied pages.</summary>
     public byte[] Bytes { get; } = new byte[pages * PageStore.PageSize];
 
     /// <summary>The file location of each page. Only the first <see cref="AssignedCount"/> are valid.</summary>

@@ -22,8 +22,8 @@ public readonly ref struct CommandFrame(ushort type, Incarnation origin, ulong r
     public const ushort MembershipType = 2;
 
     /// <summary>
-    /// The membership in the first entry of a cluster that was restored from a backup. Applying it ensures that no number that
-    /// the original cluster issued after the backup is issued again.
+    /// The membership in the first entry of a cluster that was restored from a backup. Applying it ensures that the sequence
+    /// numbers that the original cluster issued after the backup are not issued again.
     /// </summary>
     public const ushort RestoredMembershipType = 3;
 

@@ -13,12 +13,14 @@ namespace RaftQueue.Primitives;
 /// </remarks>
 public static class Crc32C
 {
-    /// <summary>The length of a lane, chosen so that two rounds of three lanes cover all but 16 bytes of a 4 KiB page.</summary>
+    /// <summary>
+    /// The length, in 8-byte words, of each of the three interleaved lanes. Two rounds of three lanes cover all but 16 bytes of a
+    /// 4 KiB page.
+    /// </summary>
     private const int LaneWords = 85;
 
     private static readonly uint[] LaneShiftTable = CreateLaneShiftTable();
 
-    /// <summary>Returns the checksum of <paramref name="data"/>.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
     /// <summary>Extends the checksum <paramref name="crc"/> with <paramref name="data"/>.</summary>

@@ -27,7 +27,10 @@ public readonly record struct EntryHeader(
     /// <summary>The entry format that this version writes.</summary>
     public const byte CurrentFormat = 1;
 
-    /// <summary>The level of command semantics that this version writes and applies.</summary>
+    /// <summary>
+    /// The version of the rules by which commands are applied to the state. This build writes it into each entry and applies
+    /// entries by these rules.
+    /// </summary>
     public const byte CurrentApplyLevel = 1;
 
     /// <summary>The maximum size of an entry including its header, regardless of what a length field claims.</summary>

@@ -8,7 +8,6 @@ public readonly record struct LogIndex(long Value) : IComparable<LogIndex>
     /// <summary>The index before the first entry.</summary>
     public static LogIndex Zero => default;
 
-    /// <summary>The following index.</summary>
     public LogIndex Next => new(Value + 1);
 
     public int CompareTo(LogIndex other) => Value.CompareTo(other.Value);
@@ -23,14 +22,12 @@ public readonly record struct LogIndex(long Value) : IComparable<LogIndex>
 
     public static bool operator >=(LogIndex left, LogIndex right) => left.Value >= right.Value;
 
-    /// <summary>The preceding index.</summary>
     public LogIndex Previous => new(Value - 1);
 
     public static LogIndex operator +(LogIndex index, long count) => new(index.Value + count);
 
     public static LogIndex operator -(LogIndex index, long count) => new(index.Value - count);
 
-    /// <summary>Returns the distance between two indexes.</summary>
     public static long operator -(LogIndex left, LogIndex right) => left.Value - right.Value;
 
     public static LogIndex Max(LogIndex left, LogIndex right) => left.Value >= right.Value ? left : right;

@@ -2,7 +2,6 @@ using System.Runtime.Versioning;
 
 namespace RaftQueue.Primitives;
 
-/// <summary>Describes the platform that this process runs on.</summary>
 public static class Platform
 {
     /// <summary>For tests: setting this environment variable makes a process on Linux use the portable code paths.</summary>

@@ -1,6 +1,5 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>Helpers for generating random values from an <see cref="IRandomSource"/>.</summary>
 public static class RandomSourceExtensions
 {
     /// <summary>

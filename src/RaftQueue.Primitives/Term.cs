@@ -8,7 +8,6 @@ public readonly record struct Term(long Value) : IComparable<Term>
     /// <summary>Gets the term that precedes the first election.</summary>
     public static Term Zero => default;
 
-    /// <summary>Gets the term that follows this one.</summary>
     public Term Next => new(Value + 1);
 
     public int CompareTo(Term other) => Value.CompareTo(other.Value);

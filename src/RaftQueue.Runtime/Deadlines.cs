@@ -12,7 +12,7 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
 
     private readonly PriorityQueue<TWaiter, long> _waiters = new();
 
-    /// <summary>The earliest deadline.</summary>
+    /// <summary>The earliest deadline, or <see cref="ILoopBody.Never"/> if no request is waiting.</summary>
     public long Next => _waiters.TryPeek(out _, out long first) ? first : ILoopBody.Never;
 
     public void Add(TWaiter waiter, long at) => _waiters.Enqueue(waiter, at);

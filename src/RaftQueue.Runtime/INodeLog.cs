@@ -3,7 +3,6 @@ namespace RaftQueue.Runtime;
 /// <summary>The node's log for operators. Implementations are thread-safe and never throw.</summary>
 public interface INodeLog
 {
-    /// <summary>Logs an informational event.</summary>
     void Info(string message);
 
     /// <summary>Logs a condition that an operator should investigate.</summary>

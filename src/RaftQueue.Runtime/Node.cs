@@ -128,7 +128,8 @@ public sealed class Node : IAsyncDisposable
             if (waits && callerGone.IsCancellationRequested)
                 return CommandOutcome.NotApplied(shard, NotAppliedReason.Stopping);
             CommandOutcome outcome = await RouterOf(shard).Submit(CommandType.Enqueue, body, out _).ConfigureAwait(false);
-            // Other requests may have used the capacity, or this node has only just learned that the queue waits when full.
+            // Retry if the queue is still full. Other requests may have used the capacity, or this node may have only just
+            // learned that the queue is configured to wait.
             if (outcome.Code != ResultCode.QueueFull || isLast || !MayWait())
                 return outcome;
         }
@@ -174,8 +175,8 @@ public sealed class Node : IAsyncDisposable
     public Task RemovalBegan => _parts.Replica.Removal.Began;
 
     /// <summary>
-    /// Completes all waiting lease requests and enqueues now, and stops later ones from waiting. Called when the node is about to
-    /// shut down.
+    /// Completes the lease requests that wait for jobs and the enqueues that wait for capacity, and stops later ones from
+    /// waiting. Called when the node is about to shut down.
     /// </summary>
     public void EndWaits() =>
         _parts.Replica.Post(now =>
@@ -193,7 +194,10 @@ public sealed class Node : IAsyncDisposable
     public Task<ClusterChangeResult> ChangeAsync(ShardId shard, ClusterChange change) =>
         _parts.Replica.Changes.RequestAsync(shard, change);
 
-    /// <summary>Revokes the grants of a lease result. Use this only if no part of the result reached the caller.</summary>
+    /// <summary>
+    /// Revokes the leases in a lease result, so that their jobs can be leased again. Use this only if no part of the result
+    /// reached the client.
+    /// </summary>
     public void Revoke(ShardId shard, ReadOnlySpan<byte> leaseResult) => RouterOf(shard).Revoke(leaseResult);
 
     /// <summary>

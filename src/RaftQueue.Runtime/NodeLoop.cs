@@ -13,7 +13,7 @@ internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action
     private long _longest;
     private long _longestAt;
 
-    /// <summary>May be read from any thread.</summary>
+    /// <summary>The loop's name and the duration of its longest recent iteration. May be read from any thread.</summary>
     public LoopStatus Status => new(name, IsOld(clock.MonotonicMicroseconds) ? 0 : Volatile.Read(ref _longest));
 
     public long RunOnce()

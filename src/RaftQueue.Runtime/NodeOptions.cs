@@ -42,8 +42,8 @@ public sealed record NodeOptions
     public Durability Durability { get; init; } = Durability.QuorumFsync;
 
     /// <summary>
-    /// The memory that a shard uses in addition to its pages, for its log cache, recent state hashes and replica. The first
-    /// shard's share is part of every node's baseline.
+    /// The memory, in MiB, that a shard uses in addition to its pages, for its log cache, recent state hashes and replica. This
+    /// overhead is charged to <see cref="MemoryBudgetMiB"/> for every shard except the first.
     /// </summary>
     public const int ShardMiB = 2;
 
@@ -54,7 +54,7 @@ public sealed record NodeOptions
     /// </summary>
     public int MemoryBudgetMiB { get; init; } = 1024;
 
-    /// <summary>The part of the budget that is used by the overhead of all shards except the first.</summary>
+    /// <summary>The part of <see cref="MemoryBudgetMiB"/> that is used by the overhead of all shards except the first.</summary>
     public long OtherShardsMiB => (long)ShardMiB * (Shards - 1);
 
     /// <summary>

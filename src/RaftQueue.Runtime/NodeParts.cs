@@ -80,7 +80,9 @@ internal sealed record NodeParts(
         return new NodeParts(shared, replica, apply, applies, directory.Files, source, pages, directory.Lock);
     }
 
-    /// <summary>Reports the checkpoints that exist at startup.</summary>
+    /// <summary>
+    /// Registers the checkpoints that exist at startup for comparison with the peers' root hashes, and publishes the file's size.
+    /// </summary>
     private static void ReportCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
     {
         if (file.Older is { } older)

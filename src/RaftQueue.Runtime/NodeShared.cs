@@ -31,7 +31,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
 
     public ReadTable Reads { get; } = new(options.MaxOpenReads);
 
-    /// <summary>See <see cref="NodeEnvironment.WarmsUpJit"/>.</summary>
+    /// <summary>Whether the apply code is JIT-compiled before the first entry is applied.</summary>
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;
 
     /// <summary>
@@ -51,8 +51,8 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     }
 
     /// <summary>
-    /// Whether there is also no memory left for those pages. No entries are applied then, so no requests are accepted. Written by
-    /// the apply loop.
+    /// Whether the disk is full and state pages have also exhausted the memory allowed beyond the budget. No entries are applied
+    /// then, so no requests are accepted. Written by the apply loop.
     /// </summary>
     public bool StateOutOfSpace
     {
@@ -63,7 +63,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// <summary>Whether the disk is full, in which case new work is rejected.</summary>
     public bool IsDiskFull => Wal.IsFull || StateShortOfSpace;
 
-    /// <summary>Set once, before any loop runs.</summary>
+    /// <summary>The connections to the other nodes. Set once, before any loop runs.</summary>
     public IPeerNetwork Network { get; set; } = null!;
 
     /// <summary>
@@ -82,7 +82,9 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// </summary>
     public bool IsFromCurrentBoot(ulong requestNumber) => requestNumber >> BootShift == Boot;
 
-    /// <summary>Request numbers above this value were not used before this start.</summary>
+    /// <summary>
+    /// The base of this process's request numbers. Earlier processes on this directory used only lower numbers.
+    /// </summary>
     public ulong FirstNumber => Boot << BootShift;
 
     /// <summary>The most recently issued request number, or <see cref="FirstNumber"/> if none has been issued.</summary>

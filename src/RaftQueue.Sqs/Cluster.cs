@@ -7,7 +7,10 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs;
 
-/// <summary>The node operations that the SQS actions use.</summary>
+/// <summary>
+/// Gives the SQS actions access to the RaftQueue cluster: it reads queues, submits commands with retries and converts failures to
+/// SQS errors.
+/// </summary>
 internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
     : RetryingRequests(node, leases, clock, stopping)
 {

@@ -19,13 +19,16 @@ public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, Sq
     private readonly Cluster _cluster = new(node, leases, clock, stopping);
 
     /// <summary>
-    /// Returns whether a request finishes work or frees capacity. The action is taken from the JSON protocol's target header or,
-    /// if there is none, from the form.
+    /// Returns whether a request finishes work or frees capacity, as DeleteMessage does, and should therefore be admitted under
+    /// overload. The action is taken from the JSON protocol's target header or, if there is none, from the form.
     /// </summary>
     public static bool IsFinishing(string? target, ReadOnlySpan<byte> form) =>
         NameOf(target, form) is { } name && SqsAction.Named(name)?.IsFinishing == true;
 
-    /// <summary>Creates the error response for a request that failed inside or outside this front end.</summary>
+    /// <summary>
+    /// Creates an SQS error response: JSON if the request had an <c>X-Amz-Target</c> header (<paramref name="target"/>), and XML
+    /// otherwise.
+    /// </summary>
     public static SqsReply Refuse(string? target, string requestId, SqsError error)
     {
         SqsReply reply = target is null ? XmlReplyWriter.Write(requestId, error) : JsonReplyWriter.Write(requestId, error);

@@ -19,10 +19,13 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private const int HeaderBytes = 24;
     private const int RowBytes = 12;
 
-    /// <summary>A log has been created. If there is no log now, it was lost.</summary>
+    /// <summary>Records that a log has been created, so that a later start can distinguish a lost log from a new node.</summary>
     private const uint LogCreatedFlag = 1;
 
-    /// <summary>Votes have been lost, so this incarnation must never vote again.</summary>
+    /// <summary>
+    /// Records that the stored votes may have been lost. The node must never vote again with this data directory, because it
+    /// could vote twice in one term.
+    /// </summary>
     private const uint LostFlag = 2;
 
     private const int Slots = 2;
@@ -38,8 +41,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     public string? Corruption { get; private set; }
 
     /// <summary>
-    /// Reads all copies. If neither copy of a slot is intact, votes have been lost, unless <paramref name="isNew"/> is set, in
-    /// which case all copies are blank.
+    /// Opens or creates both files and loads the newest intact state. If both copies of a slot are bad, the votes are marked as
+    /// lost. With <paramref name="isNew"/>, an initial state is written instead, because a new directory has no copies yet.
     /// </summary>
     public static HardStateFile Open(IDisk disk, string directory, int shards, bool isNew)
     {
@@ -76,9 +79,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     }
 
     /// <summary>
-    /// Makes the recovered state durable before it is used, because what was read may exist only in the page cache. The same
-    /// bytes are rewritten, first copy first, so whichever copy is durable now stays intact on disk until the other is durable
-    /// too. If <paramref name="logIsEmpty"/> is set although a log was created earlier, the log was lost.
+    /// Makes the recovered state durable before it is used, because it may have been read from the page cache without ever
+    /// reaching the disk. The same bytes are rewritten to one file after the other, so that a durable copy survives a crash at
+    /// any point. If <paramref name="logIsEmpty"/> is set although a log was created earlier, the log was lost and the votes are
+    /// marked as lost.
     /// </summary>
     public void CompleteRecovery(bool logIsEmpty)
     {
@@ -86,16 +90,16 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         if (logIsEmpty && (_flags & LogCreatedFlag) != 0)
             MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
         _flags |= LogCreatedFlag;
-        // Also write the other slot, which may be corrupt or stale.
+        // Saving advances the generation and thereby rewrites the other slot, which may be corrupt or stale.
         Save();
     }
 
-    /// <summary>Returns a shard's hard state, or null if votes were ever lost in this incarnation.</summary>
+    /// <summary>Returns a shard's term and vote, or null if this data directory has ever lost its votes.</summary>
     public HardState? Get(ShardId shard) => (_flags & LostFlag) != 0 ? null : _states[shard.Value];
 
     public void Set(ShardId shard, HardState state) => _states[shard.Value] = state;
 
-    /// <summary>Writes and syncs one copy, then the other.</summary>
+    /// <summary>Durably stores the current state as a new generation, writing and syncing one file after the other.</summary>
     public void Save()
     {
         _generation++;
@@ -240,7 +244,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private void MarkVotesLost(string corruption)
     {
-        // Readers ignore generation 0, so make sure that the flag is stored in a later one.
+        // Loading ignores generation 0, so make sure that the lost flag is stored in a later generation.
         _generation = Math.Max(_generation, 1);
         _flags |= LostFlag;
         Corruption = corruption;

@@ -10,8 +10,8 @@ public sealed record NodeIdentity
     public required NodeId NodeId { get; init; }
 
     /// <summary>
-    /// Gets the random value generated when the directory is created. It is <see cref="Primitives.Incarnation.None"/> in an
-    /// identity that a caller configures.
+    /// Gets the random id that is generated when the data directory is created, which distinguishes it from earlier directories
+    /// of the same node. It is <see cref="Primitives.Incarnation.None"/> in an identity that is built from the configuration.
     /// </summary>
     public Incarnation Incarnation { get; init; }
 

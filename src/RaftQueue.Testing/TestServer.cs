@@ -31,7 +31,7 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
             set => _job = value;
         }
 
-        /// <summary>Gets or sets the current run, which is null unless the handler is running.</summary>
+        /// <summary>Gets or sets the job's current attempt, or null if its handler is not running.</summary>
         public JobRun? Run { get; set; }
 
         /// <summary>
@@ -41,7 +41,6 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
 
         public NewJob Requested => requested;
 
-        /// <summary>Gets the jobs that this job depends on.</summary>
         public IReadOnlyList<Entry> DependsOn { get; init; } = [];
     }
 
@@ -94,7 +93,8 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     }
 
     /// <summary>
-    /// Finishes a run and returns null. If a follow-up job is rejected, changes nothing and returns the error code.
+    /// Applies a handler's outcome to its job, enqueues the follow-up jobs and returns null. If a follow-up job is rejected,
+    /// changes nothing and returns the error code.
     /// </summary>
     public string? TryFinish(JobRun run, JobOutcome outcome)
     {

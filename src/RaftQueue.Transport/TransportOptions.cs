@@ -30,8 +30,8 @@ public sealed record TransportOptions
     public int ConnectTimeoutMs { get; init; } = 1_000;
 
     /// <summary>
-    /// Gets how long to wait for a ping response when another process dials in as an already connected node. After that, the
-    /// existing connection is considered dead.
+    /// Gets how long to wait for a connected peer to respond to a ping, which is sent when a second process connects with the
+    /// same node id. Without a response, the existing connection is considered dead.
     /// </summary>
     public int PingTimeoutMs { get; init; } = 2_000;
 
@@ -52,10 +52,12 @@ public sealed record TransportOptions
     /// <summary>Gets the idle time after which a transfer connection is closed.</summary>
     public int TransferIdleMs { get; init; } = 10_000;
 
-    /// <summary>Gets the maximum number of bytes queued in the bulk lane of one connection.</summary>
+    /// <summary>Gets the maximum number of bytes of normal-priority (bulk) messages queued on one connection.</summary>
     public long MaxBulkBytes { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Gets the maximum number of bytes queued in the urgent lane of one connection.</summary>
+    /// <summary>
+    /// Gets the maximum number of bytes of urgent messages, which overtake bulk messages, queued on one connection.
+    /// </summary>
     public long MaxUrgentBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>

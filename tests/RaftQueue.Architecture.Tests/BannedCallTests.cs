@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace RaftQueue.Architecture.Tests;
 
 /// <summary>
-/// Pure projects receive time, randomness and threads as inputs. An analyzer enforces this at compile time, and this scan also
-/// covers code where the analyzer is disabled or does not know the call.
+/// Checks that the deterministic ("pure") projects do not access clocks, randomness or threads directly. An analyzer enforces
+/// this at compile time; this scan also covers code where the analyzer is disabled or does not know the call.
 /// </summary>
 public sealed partial class BannedCallTests
 {

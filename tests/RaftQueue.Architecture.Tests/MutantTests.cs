@@ -14,7 +14,8 @@ public sealed class MutantTests
     }
 
     /// <summary>
-    /// Editing code near a mutant fails this test immediately, rather than later in the scripts that use the mutants.
+    /// Checks that the patches that insert the mutants still apply, so that an edit near one fails here rather than later in the
+    /// mutation scripts.
     /// </summary>
     [Fact]
     public void MutantPatchesApply()

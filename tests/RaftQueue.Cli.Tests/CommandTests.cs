@@ -446,7 +446,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         );
     }
 
-    /// <summary>This happens in a script with an empty variable: <c>--type="$TYPE"</c>.</summary>
+    /// <summary>A script passes an empty value if its variable is unset, as in <c>--type="$TYPE"</c>.</summary>
     [Fact]
     public async Task AnOptionWithAnEmptyValueDoesNotConsumeTheNextArgument()
     {
@@ -503,7 +503,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     {
         Run.Result rejected = await cluster.CommandAsync(arguments);
         Assert.Equal(2, rejected.Code);
-        Assert.Equal(2, rejected.Error.Split(what).Length); // a slow node causes an additional line
+        // the message appears exactly once; lines are not counted, because a slow node adds one
+        Assert.Equal(2, rejected.Error.Split(what).Length);
     }
 
     [Fact]

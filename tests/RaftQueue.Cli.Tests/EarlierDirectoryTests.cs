@@ -36,7 +36,9 @@ public sealed class EarlierDirectoryTests : IDisposable
         await AssertServedAsync(data);
     }
 
-    /// <summary>If the files were mistaken for corrupt ones, they would be discarded one after the other.</summary>
+    /// <summary>
+    /// If the node mistook files of an unsupported format for corrupt ones, it would discard them one after the other.
+    /// </summary>
     [Theory]
     [MemberData(nameof(RefusedDays))]
     public async Task ADirectoryOfAnotherFormatIsRejectedAndLeftUnchanged(string day)

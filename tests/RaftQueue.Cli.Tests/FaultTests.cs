@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Kills and stops three real nodes. Each test starts its own cluster.</summary>
+/// <summary>
+/// Tests a cluster of three real nodes under faults such as killed processes and corrupted files. Each test starts its own
+/// cluster.
+/// </summary>
 [Trait("Category", "Long")]
 public sealed class FaultTests
 {
@@ -69,7 +72,7 @@ public sealed class FaultTests
             await Run.UntilAsync("some jobs are enqueued", async () => await cluster.CountAsync("load", "ready") > 100);
             Run.Signal(cluster.ProcessOf(await cluster.LeaderAsync()), Run.SigKill);
             JsonElement report = JsonDocument.Parse((await load).Output).RootElement;
-            // requests in flight, plus those that the process accepted while it was exiting
+            // The only unknown outcomes are the requests in flight and those that the leader accepted while it was exiting.
             Assert.InRange(report.GetProperty("unknown").GetInt64(), 0, 8);
             Assert.Equal(6000, report.GetProperty("jobs").GetInt64() + report.GetProperty("unknown").GetInt64());
         }
@@ -200,7 +203,9 @@ public sealed class FaultTests
         ).Ok();
     }
 
-    /// <summary>A copy that is started as a backup has the identity of a node that has kept running since.</summary>
+    /// <summary>
+    /// A copy of a data directory has the same identity as the original node, so the two must never run concurrently.
+    /// </summary>
     [Fact]
     public async Task ACopyOfADataDirectoryIsRejectedWhileTheOriginalRuns()
     {
@@ -241,7 +246,8 @@ public sealed class FaultTests
     }
 
     /// <summary>
-    /// Copies all files at a single point in time. It uses cp because the framework's copy respects the directory lock.
+    /// Copies a node's directory consistently by suspending its process. Uses <c>cp</c>, because .NET's file copy fails on the
+    /// node's lock file.
     /// </summary>
     private static async Task CopyAsync(string directory, string to, int owningProcess)
     {
@@ -269,7 +275,6 @@ public sealed class FaultTests
         }
     }
 
-    /// <summary>Corrupts one byte of every page in the file.</summary>
     private static void CorruptPages(string path)
     {
         using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);

@@ -134,7 +134,7 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         }
     }
 
-    /// <summary>Otherwise a server could redirect the token to any address.</summary>
+    /// <summary>If the CLI followed redirects, a server could make it send the token to any address.</summary>
     [Theory]
     [InlineData("queues", "--server")]
     [InlineData("health")]

@@ -4,7 +4,6 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>Tests how a node process handles requests to stop.</summary>
 public sealed class StopTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -28,8 +27,8 @@ public sealed class StopTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     /// <summary>
-    /// Ctrl-C in a terminal reaches both <c>dev</c> and its nodes, so a node sees its input closed and also receives the signal.
-    /// That must not count as a second Ctrl-C.
+    /// Ctrl-C in a terminal reaches both <c>raftqueue dev</c> and its nodes, so a node sees its input closed and also receives
+    /// the signal. The node must not treat this as a second Ctrl-C, which forces an exit.
     /// </summary>
     [Fact]
     public async Task AFirstSignalDuringShutdownDoesNotForceAnExit()

@@ -32,7 +32,7 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         Assert.StartsWith("y\ny\n", result.GetString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Each newline takes two bytes in JSON.</summary>
+    /// <summary>The output fits the size limit as text but not as JSON, in which each newline takes two bytes.</summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task AResultThatIsTooLongAsJsonIsTruncated()

@@ -73,7 +73,7 @@ public sealed class BatchTests
         Assert.Equal(Enumerable.Range(0, 1500).Select(i => $"job{i}"), ids);
     }
 
-    /// <summary>Non-ASCII text has more bytes than characters.</summary>
+    /// <summary>The payloads are non-ASCII, so splitting by characters instead of bytes would exceed the limit.</summary>
     [Fact]
     public async Task NoPartExceedsTheRequestSizeLimit()
     {

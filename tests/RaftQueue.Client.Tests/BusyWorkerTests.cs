@@ -1,6 +1,6 @@
 namespace RaftQueue.Client.Tests;
 
-/// <summary>A worker without a free slot reports a finished job as part of its next lease request.</summary>
+/// <summary>Checks that a worker without a free slot reports a finished job as part of its next lease request.</summary>
 public sealed class BusyWorkerTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
@@ -53,7 +53,9 @@ public sealed class BusyWorkerTests
         Assert.Equal(3, queue.Calls("ack").Count);
     }
 
-    /// <summary>The request may have been granted a job, which only a retry reveals.</summary>
+    /// <summary>
+    /// The server may have leased a job in the lost response, and only a retry with the same idempotency key returns that job.
+    /// </summary>
     [Fact]
     public async Task ARequestWithALostResponseIsRetried()
     {

@@ -33,10 +33,9 @@ internal sealed class FakeQueue
         }
     }
 
-    /// <summary>The response to an extend.</summary>
+    /// <summary>The JSON result returned for a lease extension. <c>TOKEN</c> is replaced with the lease token.</summary>
     public string ExtendReply { get; set; } = """{"token":"TOKEN","status":"ok","remainingMs":30000}""";
 
-    /// <summary>The lease duration.</summary>
     public int RemainingMs { get; init; } = 30_000;
 
     public int MaxAttempts { get; init; } = 25;

@@ -13,7 +13,7 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond
 
     public static Uri Second { get; } = new("http://second.test:2/");
 
-    /// <summary>Return this to send no response until the client disconnects.</summary>
+    /// <summary>A sentinel response: if the handler function returns it, the request hangs until the client cancels it.</summary>
     public static HttpResponseMessage Silence { get; } = new();
 
     public RaftQueueClient Client(TimeSpan? retryFor = null) => new(Options(retryFor));

@@ -34,7 +34,7 @@ public sealed class HostedWorkerTests
     }
 
     /// <summary>
-    /// This happens in a rolling deployment, when the new version enqueues a type that the old version does not know.
+    /// In a rolling deployment, the new version may enqueue a job type for which the old version has no handler.
     /// </summary>
     [Fact]
     public async Task AJobWithoutAMatchingHandlerIsReleased()
@@ -140,7 +140,9 @@ public sealed class HostedWorkerTests
         Assert.Equal([true, false, true], new[] { "refused", "refused", "other" }.Select(recent.ShouldLog));
     }
 
-    /// <summary>The work is already done, so it is reported once the token is valid again.</summary>
+    /// <summary>
+    /// The handler has already done the work, so the worker retries the ack until the access token is valid again.
+    /// </summary>
     [Fact]
     public async Task AJobCompletedWhileTheTokenIsRejectedIsReportedLater()
     {

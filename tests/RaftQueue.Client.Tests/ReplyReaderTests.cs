@@ -68,7 +68,10 @@ public sealed class ReplyReaderTests
     public void AJobWithAMissingMemberIsTheSameEitherWay() =>
         AssertSame([.. Usual.Select(missing => JobOf("q", Usual.Where(usual => usual != missing)))]);
 
-    /// <summary>Only the fast reader shares the string, so this proves that it was used.</summary>
+    /// <summary>
+    /// Only the fast reader reuses one string for the queue name, so this test proves that it did not fall back to the
+    /// serializer.
+    /// </summary>
     [Fact]
     public void UsualJobsShareTheNameOfTheirQueue()
     {

@@ -181,7 +181,10 @@ public sealed class RetryTests
         Assert.Contains($"{FakeServers.First}, {FakeServers.Second}", error.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The error of a later attempt does not reveal the outcome of the first.</summary>
+    /// <summary>
+    /// If the first attempt's response was lost, a definite error from a retry does not show whether the first attempt was
+    /// applied.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -32,7 +32,6 @@ public sealed class SharedRequestTests
 
         public ConcurrentQueue<FakeRequest> Requests => ((FakeServers)InnerHandler!).Requests;
 
-        /// <summary>The number of requests received.</summary>
         public int Count => _count;
 
         public void Open() => _open.SetResult();

@@ -42,7 +42,9 @@ public sealed class StoppingTests : IDisposable
         Assert.Equal(2, queue.Calls("release").Count);
     }
 
-    /// <summary>No node responds any more, and the client would retry for a day.</summary>
+    /// <summary>
+    /// The worker must stop promptly even though no node responds and the client is configured to retry for a day.
+    /// </summary>
     [Fact]
     public async Task ADeadClusterDoesNotHoldUpTheStop()
     {

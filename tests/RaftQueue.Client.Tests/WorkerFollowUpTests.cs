@@ -94,7 +94,8 @@ public sealed class WorkerFollowUpTests
             : [];
 
     /// <summary>
-    /// Requests both kinds of follow-up in one run. Returns the accepted verb and the queues of its follow-up jobs.
+    /// Runs one job whose handler requests follow-ups with both <c>Then</c> and <c>ThenIfDead</c>. Returns the call that the
+    /// queue accepted and the queues of its follow-up jobs, for example "ack parcels".
     /// </summary>
     private async Task<string> RunAsync(
         FakeQueue queue,

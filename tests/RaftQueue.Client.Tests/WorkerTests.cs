@@ -177,7 +177,9 @@ public sealed class WorkerTests
         Assert.True(lost);
     }
 
-    /// <summary>The job is dead by then, so no other worker runs it and an ack still counts.</summary>
+    /// <summary>
+    /// A job whose last lease expired is dead, so no other worker runs it and the server still accepts a late ack.
+    /// </summary>
     [Fact]
     public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
     {

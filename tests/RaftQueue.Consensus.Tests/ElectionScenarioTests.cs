@@ -33,7 +33,7 @@ public sealed class ElectionScenarioTests
         Assert.Equal(new HardState(new Term(1), two), lab.Node(3).Disk.DurableHardState);
     }
 
-    /// <summary>There are no other voters, so only the node's own disk can delay the election.</summary>
+    /// <summary>A single node has no other voters, so only its own disk can delay the election.</summary>
     [Fact]
     public void ASingleNodeLeadsOnlyWhenItsOwnVoteIsDurable()
     {
@@ -210,7 +210,10 @@ public sealed class ElectionScenarioTests
         Assert.Equal(lab[1].CommitIndex, lab[3].CommitIndex);
     }
 
-    /// <summary>No other node could restore the entries that the two have lost.</summary>
+    /// <summary>
+    /// The two corrupted nodes must be allowed to vote for the intact node, because only that node, as leader, can restore their
+    /// lost entries.
+    /// </summary>
     [Fact]
     public void TwoCorruptedNodesElectTheNodeThatHasAllTheirLostEntries()
     {
@@ -228,8 +231,8 @@ public sealed class ElectionScenarioTests
     }
 
     /// <summary>
-    /// The lost entries were restored and then overwritten by a later leader. Reading the flag in between must not change the
-    /// result.
+    /// A node recovers its lost entries, and a later leader then overwrites them. The log must still count as complete, whether
+    /// or not <c>IsLogIncomplete</c> was read in between.
     /// </summary>
     [Theory]
     [InlineData(false)]

@@ -121,8 +121,8 @@ public sealed class HungLeaderScenarioTests
     }
 
     /// <summary>
-    /// The voter's disk may have recovered since. Otherwise a leader with a hung disk would keep leading for as long as it cannot
-    /// reach that voter.
+    /// The leader must stop trusting an old report of a stalled disk, because the disk may have recovered. Otherwise a leader
+    /// whose own disk hangs would keep leading for as long as it cannot reach that voter.
     /// </summary>
     [Fact]
     public void TheDiskStatusOfAnUnreachableVoterExpires()
@@ -136,7 +136,7 @@ public sealed class HungLeaderScenarioTests
         Assert.Equal((Role.Leader, true), (_lab[1].Role, StepsDownForLog()));
     }
 
-    /// <summary>Responses from an older version report only whether the node is unfit to lead.</summary>
+    /// <summary>Heartbeat replies from an older version carry no stall time, only whether the node is unfit to lead.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

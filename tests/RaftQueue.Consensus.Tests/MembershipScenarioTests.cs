@@ -115,7 +115,10 @@ public sealed class MembershipScenarioTests
         Assert.Equal(term, lab[lab.Leader()].Term);
     }
 
-    /// <summary>Raft thesis 4.2.2: until the removal is committed, the remaining nodes may not know the new membership.</summary>
+    /// <summary>
+    /// The leader must keep leading until its removal is committed, because the remaining nodes may not know the new membership
+    /// yet (Raft thesis 4.2.2).
+    /// </summary>
     [Fact]
     public void ARemovedLeaderDoesNotLeaveWhileOnlyItKnowsOfItsRemoval()
     {
@@ -177,7 +180,10 @@ public sealed class MembershipScenarioTests
         Assert.Equal(term, lab[lab.Leader()].Term);
     }
 
-    /// <summary>Otherwise it would be a voter that cannot vote.</summary>
+    /// <summary>
+    /// A learner that was promoted before it stored the membership entry that adds it would count as a voter but be unable to
+    /// vote.
+    /// </summary>
     [Fact]
     public void ALearnerIsPromotedOnlyWhenItHoldsTheMembershipThatNamesIt()
     {

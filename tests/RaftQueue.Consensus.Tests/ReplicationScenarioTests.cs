@@ -15,8 +15,8 @@ public sealed class ReplicationScenarioTests
         lab.Prepare(4, 3, 1);
         lab.Prepare(5, 3, 1, 3);
 
-        // (c) S1 leads term 4 and replicates entry 2/2 to S3. A majority now holds it, but only entries of term 4 may be
-        // committed by counting replicas.
+        // Raft paper, figure 8(c): S1 leads term 4 and replicates the term 2 entry at index 2 to S3. A majority now holds it, but
+        // only entries of term 4 may be committed by counting replicas.
         lab.Isolate(4);
         lab.Isolate(5);
         lab.NowMs = lab[1].NextDeadlineMs;
@@ -44,7 +44,8 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(new LogIndex(2), Assert.Single(lab[1].DescribePeers(), peer => peer.Id.Value == 3).Match);
         Assert.Equal(LogIndex.Zero, lab[1].CommitIndex);
 
-        // (d) S1 crashes. S5 is elected by S3 and S4 and overwrites 2/2, which is allowed because that entry was not committed.
+        // Figure 8(d): S1 crashes. S5 is elected by S3 and S4 and overwrites the entry at index 2, which is allowed because that
+        // entry was not committed.
         lab.Node(1).Crash();
         lab.InFlight.Clear();
         lab.HealLinks();
@@ -62,7 +63,10 @@ public sealed class ReplicationScenarioTests
             Assert.Equal(lab.TermsOf(5), lab.TermsOf(id));
     }
 
-    /// <summary>Otherwise a restarted node would report itself ready before it has applied the entries in its log.</summary>
+    /// <summary>
+    /// If a restarted node trusted an earlier commit index, it would report itself ready before it has applied the entries in its
+    /// log.
+    /// </summary>
     [Fact]
     public void TheCommitIndexIsUnknownUntilAnEntryOfTheCurrentTermCommits()
     {
@@ -108,7 +112,10 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(before.Next, lab[1].CommitIndex);
     }
 
-    /// <summary>The loop that sends heartbeats never blocks on the disk, regardless of how much is proposed.</summary>
+    /// <summary>
+    /// The leader must never block on a disk read, because the same loop sends heartbeats. Entries that miss the cache are sent
+    /// later instead.
+    /// </summary>
     [Fact]
     public void EntriesThatNeedADiskReadAreSentWithALaterHeartbeat()
     {
@@ -322,7 +329,7 @@ public sealed class ReplicationScenarioTests
         lab.Node(1).Drain();
         lab[1].Step(Append(3, 3, previous: 1, previousTerm: 1, entries: [Entries.Job(3, 2, 4), Entries.Job(3, 3, 5)]), lab.NowMs);
         lab.Node(1).Drain();
-        lab.Node(1).Sync(3); // The first term, its entries, and the second term.
+        lab.Node(1).Sync(3); // Syncs the hard state of term 2, the entries of term 2, and the hard state of term 3.
         lab.Node(1).Drain();
         Assert.Equal(new Term(3), lab.Node(1).Disk.DurableHardState.Term);
         Assert.Equal(new LogIndex(1), lab[1].DurableIndex);

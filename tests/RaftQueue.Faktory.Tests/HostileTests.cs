@@ -152,7 +152,9 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
         Assert.Null(await client.ReadAsync());
     }
 
-    /// <summary>Otherwise the job would stay leased to a disconnected worker for half an hour.</summary>
+    /// <summary>
+    /// A job leased to the disconnected worker would be unavailable for half an hour, Faktory's default reservation.
+    /// </summary>
     [Fact]
     public async Task AWorkerThatDisconnectsWhileWaitingLeasesNoJob()
     {

@@ -94,7 +94,8 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         JsonNode lease = job["lease"]!;
         Assert.Equal("w1", lease["worker"]!.GetValue<string>());
 
-        // The reservation began between the start of the job and the next enqueue, all in cluster time.
+        // Allow a range, because the reservation began between the job's start time and the creation of a later job, both on the
+        // cluster's clock.
         JsonNode later = (await node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}")).Json;
         DateTime reservedAt = lease["expiresAt"]!.GetValue<DateTime>().AddSeconds(-seconds);
         Assert.InRange(reservedAt, job["startedAt"]!.GetValue<DateTime>(), later["createdAt"]!.GetValue<DateTime>());
@@ -185,7 +186,6 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         return id;
     }
 
-    /// <summary>Returns the raw JSON text of a field.</summary>
     private static string TextOf(Reply reply, string field)
     {
         using var json = System.Text.Json.JsonDocument.Parse(reply.Text);

@@ -18,7 +18,9 @@ public sealed class CeleryTests
         return $$$"""{"body": "{{{body}}}", "content-type": "application/json", "headers": {"task": "tasks.add", "id": "0c75", "eta": {{{eta}}}, "expires": null, "retries": 1}, "properties": {"body_encoding": "base64", "priority": {{{priority}}}}}""";
     }
 
-    /// <summary>This is the format that Celery's own SQS transport sends.</summary>
+    /// <summary>
+    /// Celery's own SQS transport sends the whole message in Base64, so imported jobs must have the same format.
+    /// </summary>
     [Fact]
     public void ThePayloadIsTheWholeMessageInBase64()
     {

@@ -8,7 +8,9 @@ public sealed class ResqueTests
     private const string Job = """{"class":"Archive","args":[7]}""";
     private static readonly RedisCollection Queue = new("resque:queue:files", JobKind.Waiting, ReadEnd.Left, "files");
 
-    /// <summary>Two identical jobs must be imported as two jobs.</summary>
+    /// <summary>
+    /// Resque jobs have no id, so the key includes the entry's number. Otherwise two identical jobs would be imported as one.
+    /// </summary>
     [Fact]
     public void TheUniqueKeyCombinesNumberAndContent()
     {

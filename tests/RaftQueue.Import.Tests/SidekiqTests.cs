@@ -31,7 +31,10 @@ public sealed class SidekiqTests
         );
     }
 
-    /// <summary>Rails creates a new Sidekiq job for each of its own retries.</summary>
+    /// <summary>
+    /// Rails creates a new Sidekiq job for each of its own retries, so the unique key uses the Active Job id and execution count
+    /// instead of the jid.
+    /// </summary>
     [Fact]
     public void AnActiveJobKeepsItsNameAndId()
     {

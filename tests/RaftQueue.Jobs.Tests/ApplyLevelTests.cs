@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>
-/// Each entry names the version of the rules that apply it. A build that does not know that apply level must not change the
-/// state.
+/// Each log entry has an apply level, the version of the rules for applying it. A build that does not know that level must not
+/// change the state.
 /// </summary>
 public sealed class ApplyLevelTests
 {

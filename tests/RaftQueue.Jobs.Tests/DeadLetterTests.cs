@@ -133,7 +133,7 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Empty(_shard.Lease("q"));
     }
 
-    /// <summary>The job is not lost, and the source queue is not blocked.</summary>
+    /// <summary>A job that the dead letter queue cannot accept must neither be lost nor block its own queue.</summary>
     [Theory]
     [InlineData("full")]
     [InlineData("too many queues")]
@@ -228,7 +228,7 @@ public sealed class DeadLetterTests : IDisposable
         ShardMessage move = Assert.Single(_shard.Store.Messages());
 
         using var other = new Shard();
-        // The limit applies only to users' keys, which must not block a dead letter.
+        // `MaxIdempotencyKeys` applies only to clients' keys, so even a limit of 0 must not block a dead letter.
         other.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxIdempotencyKeys = 0 }));
         string taken = other.Run(CommandType.DeadLetter, move.Body);
         JobId letter = Assert.Single(other.Ids);
@@ -269,7 +269,10 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal("boom", DeadLetterJob().Error);
     }
 
-    /// <summary>While it is in the dead letter queue, the job has that queue's maximum number of attempts.</summary>
+    /// <summary>
+    /// A job without its own <c>maxAttempts</c> uses the default of its current queue, so the dead letter queue's default must
+    /// not follow it back.
+    /// </summary>
     [Fact]
     public void AJobMovedBackGetsTheMaxAttemptsOfItsQueue()
     {

@@ -5,7 +5,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>A backup pauses the exchange of messages with other shards.</summary>
+/// <summary>
+/// Tests the pause in message delivery between shards that a backup requests in order to capture a consistent state.
+/// </summary>
 public sealed class DeliveryPauseTests
 {
     [Fact]

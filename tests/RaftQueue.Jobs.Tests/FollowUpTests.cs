@@ -46,7 +46,9 @@ public sealed class FollowUpTests : IDisposable
         Assert.EndsWith("Ok then 2", Finish(CommandType.Ack, second, To(Next)), StringComparison.Ordinal);
     }
 
-    /// <summary>The job died when its lease expired, and its worker acks afterwards.</summary>
+    /// <summary>
+    /// The job dies when its last lease expires, but a late ack still succeeds and must enqueue its follow-ups.
+    /// </summary>
     [Fact]
     public void ALateAckEnqueuesItsFollowUps()
     {
@@ -144,7 +146,8 @@ public sealed class FollowUpTests : IDisposable
     }
 
     /// <summary>
-    /// A delay counts from when the first job finished, regardless of the delivery time. Repeating the message has no effect.
+    /// A follow-up's delay counts from when its parent job finished, not from when the other shard receives it. A repeated
+    /// message has no effect.
     /// </summary>
     [Fact]
     public void FollowUpsForAnotherShardAreDeliveredOnce()

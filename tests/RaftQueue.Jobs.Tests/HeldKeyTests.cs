@@ -4,8 +4,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>
-/// An enqueue whose unique key is already held returns the holder, whose result can be a megabyte. One entry can contain
-/// thousands of such enqueues.
+/// An enqueue whose unique key is already held returns the job that holds it, whose result can be a megabyte. The response must
+/// stay small, because one entry can contain thousands of such enqueues.
 /// </summary>
 public sealed class HeldKeyTests : IDisposable
 {
@@ -28,7 +28,9 @@ public sealed class HeldKeyTests : IDisposable
 
     public void Dispose() => _shard.Dispose();
 
-    /// <summary>A response to a request with an idempotency key is stored in the state for as long as the key.</summary>
+    /// <summary>
+    /// With an idempotency key, a large response would also enlarge the state, where it is stored until the key expires.
+    /// </summary>
     [Theory]
     [InlineData(null)]
     [InlineData(7)]

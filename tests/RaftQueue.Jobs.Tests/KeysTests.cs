@@ -102,7 +102,10 @@ public sealed class KeysTests
         Assert.Equal(0, shard.Store.IdempotencyKeyCount);
     }
 
-    /// <summary>One entry can contain thousands of repeats, each of which would return megabytes.</summary>
+    /// <summary>
+    /// The number of replays per entry must be bounded, because one entry can contain thousands of repeated lease requests that
+    /// would each return megabytes.
+    /// </summary>
     [Fact]
     public void OnlySomeRepeatsOfALargeLeaseAreReplayedInOneEntry()
     {
@@ -144,7 +147,8 @@ public sealed class KeysTests
     }
 
     /// <summary>
-    /// The response is stored as long as the idempotency key, and any number of commands can refer to the same job.
+    /// The response must stay small, because it is stored until its idempotency key expires, and any number of commands can refer
+    /// to the same job.
     /// </summary>
     [Theory]
     [InlineData(4096, true)]
@@ -238,7 +242,7 @@ public sealed class KeysTests
         shard.Run(CommandType.Enqueue, enqueue);
         Assert.Single(shard.Lease("q", 1, leaseMs: 100));
 
-        // More timers than one entry may fire are due before those of the lease and the window.
+        // Create more timers than one entry may fire, all due before the lease and the idempotency key expire.
         for (int i = 0; i < 2; i++)
             shard.Enqueue("busy", [.. Enumerable.Range(0, 1000).Select(_ => new PlainJob { DelayMs = 50 })]);
         shard.Now += 100;

@@ -41,7 +41,10 @@ public sealed class ListingTests
         Assert.Equal([group[0]], FindInOnePass(shard, new ModelFilter { States = [JobState.Leased] }));
     }
 
-    /// <summary>The index stores only a few past holders of a key, plus a count of the others.</summary>
+    /// <summary>
+    /// The index lists only a few past holders of a unique key and merely counts the others, but a listing must still find them
+    /// all.
+    /// </summary>
     [Fact]
     public void AFrequentlyReusedKeyFindsAllItsJobs()
     {

@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Tests the events that are reported to job watchers.</summary>
+/// <summary>Tests the job state change events that a shard keeps for clients that watch a queue.</summary>
 public sealed class RecentEventsTests : IDisposable
 {
     private static readonly EventPosition Start = EventPosition.EndOf(LogIndex.Zero);

@@ -41,7 +41,7 @@ public sealed class RestoringTests
         Assert.Contains("Error = lease expired", text, StringComparison.Ordinal);
         Assert.True(shard.Replica.Output.CheckpointStarted);
 
-        // The worker may still have completed the job.
+        // A late ack must still be accepted, because the worker may have completed the job.
         shard.Replica.Apply(
             Entries.Build(4, shard.Now + 2, [new Command(CommandType.Ack, Replica.Local, 4, Bodies.Ack([token]))])
         );

@@ -24,7 +24,7 @@ public sealed class ScheduleTests : IDisposable
     {
         Put(new PlainSchedule { EveryMs = Minute });
         ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
-        // A duplicate, as if two leaders had sent it.
+        // Propose the same times again, as a second leader might.
         ProposeTimes(Start, Start + Minute, Start + (2 * Minute), Start + (3 * Minute));
         for (int i = 0; i < 5; i++)
             Advance(30_000);
@@ -59,8 +59,8 @@ public sealed class ScheduleTests : IDisposable
     }
 
     /// <summary>
-    /// Not only the newest job counts, but also a job that was triggered manually, was fired before the setting was made, or was
-    /// retried.
+    /// Any unfinished job of the schedule prevents the next fire, not only the newest one. That includes jobs that were triggered
+    /// manually, fired before <c>overlap: skip</c> was set, or retried.
     /// </summary>
     [Fact]
     public void WithOverlapSkipAnyUnfinishedJobOfTheScheduleCounts()

@@ -35,7 +35,7 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
             records.DistinctBy(record => record.Key).Count() >= 3
         );
         Assert.All(records, record => Assert.StartsWith("ends/", record.Key, StringComparison.Ordinal));
-        // A job may be delivered twice.
+        // Use the first record, because the relay may deliver a job twice.
         Message<string, string> dead = records.First(record => record.Key == $"ends/{jobs[1]}");
         JsonElement value = JsonDocument.Parse(dead.Value).RootElement;
         Assert.Equal(

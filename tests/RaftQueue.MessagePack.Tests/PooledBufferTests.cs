@@ -45,8 +45,8 @@ public sealed class PooledBufferTests
     [Theory]
     [InlineData(0, 0)]
     [InlineData(100, 100)]
-    [InlineData(2_000_000, 2_000_000)] // The array itself is handed over.
-    [InlineData(100, 2_000_000)] // Too much of the array is unused to hand it over.
+    [InlineData(2_000_000, 2_000_000)] // The buffer hands over its own array.
+    [InlineData(100, 2_000_000)] // The buffer copies the data, because most of its array is unused.
     public void DetachedMemoryIsNotOverwritten(int length, int reserved)
     {
         using var buffer = new PooledBuffer(initialBytes: 0);

@@ -12,7 +12,10 @@ public sealed class RowSenderTests
         .. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}""")),
     ];
 
-    /// <summary>A wrong cluster address or a missing token must not empty the outbox.</summary>
+    /// <summary>
+    /// Errors such as a wrong cluster address or a missing token say nothing about the rows, so they must not cause rows to be
+    /// rejected.
+    /// </summary>
     [Theory]
     [InlineData(404, "not_found")]
     [InlineData(405, "method_not_allowed")]
@@ -51,7 +54,9 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
-    /// <summary>Rows share a request only by coincidence, so a reference between them must not resolve.</summary>
+    /// <summary>
+    /// Outbox rows share a request only by coincidence, so a <c>ref</c> must not let one row's job depend on another's.
+    /// </summary>
     [Theory]
     [InlineData("""{"payload":0,"ref":"a"}""")]
     [InlineData("""{"payload":0,"\u0072ef":"a"}""")]

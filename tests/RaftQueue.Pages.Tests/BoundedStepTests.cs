@@ -1,11 +1,13 @@
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>No single step on the apply loop gets longer as the state, or its dirty part, grows.</summary>
+/// <summary>
+/// Checks that no single step of the page store on the apply loop takes longer as the state or the number of dirty pages grows.
+/// </summary>
 public sealed class BoundedStepTests
 {
     /// <summary>
-    /// All resident pages were used repeatedly, so an unbounded clock hand would circle several times before it found a page to
-    /// evict.
+    /// All resident pages were used repeatedly, so an unbounded search by the CLOCK eviction algorithm would pass over them
+    /// several times before it found a page to evict.
     /// </summary>
     [Fact]
     public void TheSearchForVictimsDoesNotGrowWithMemory()
@@ -122,7 +124,9 @@ public sealed class BoundedStepTests
         Assert.Equal(Pages, world.Store.Counters.ResidentPages);
     }
 
-    /// <summary>When memory is short, no page is evicted as long as such frames are available.</summary>
+    /// <summary>
+    /// If memory is short, frames that the checkpoint writer has already copied are reused before any page is evicted.
+    /// </summary>
     [Fact]
     public void FramesThatTheWriterCopiedAreReusedWhileItWrites()
     {

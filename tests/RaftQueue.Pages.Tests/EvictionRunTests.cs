@@ -92,8 +92,8 @@ public sealed class EvictionRunTests
     }
 
     /// <summary>
-    /// Growing the file blocks on the disk, so the apply loop uses only the free slots, and other threads grow the file for
-    /// longer runs.
+    /// Growing the file blocks on the disk, so the apply loop accepts scattered free slots. Only background threads grow the file
+    /// to get longer contiguous runs.
     /// </summary>
     [Fact]
     public void TheApplyLoopDoesNotGrowTheFileForRuns()
@@ -117,8 +117,8 @@ public sealed class EvictionRunTests
     }
 
     /// <summary>
-    /// The file has enough free slots, but only in short runs. On a nearly full disk it must use those and leave the log's
-    /// reserve untouched.
+    /// The file has enough free slots, but few of them are contiguous. On a nearly full disk it must use them anyway instead of
+    /// growing into the space reserved for the log.
     /// </summary>
     [Theory]
     [InlineData(true)]

@@ -26,7 +26,9 @@ public sealed class EvictionTests
         world.AssertBounded();
     }
 
-    /// <summary>The per-page metadata is charged to the memory budget for pages.</summary>
+    /// <summary>
+    /// Per-page metadata counts against the memory budget, so fewer pages may stay resident as the state grows.
+    /// </summary>
     [Fact]
     public void AGrowingStateReleasesPageMemory()
     {
@@ -245,7 +247,10 @@ public sealed class EvictionTests
         Assert.False(world.Store.IsShortOfSpace);
     }
 
-    /// <summary>The apply loop can stop between two entries and resume when space is available.</summary>
+    /// <summary>
+    /// The early report lets the apply loop pause between two entries and resume when space is available, instead of failing in
+    /// the middle of one.
+    /// </summary>
     [Fact]
     public void OutOfSpaceIsReportedBeforeTheHardLimit()
     {

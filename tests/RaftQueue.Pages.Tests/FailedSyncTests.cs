@@ -4,7 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Several loops share one checkpoint file, so an fsync that fails for one of them must count as failed for all.
+/// Several loops share one checkpoint file, so if an fsync fails on one loop, the others must not treat their own writes as
+/// durable.
 /// </summary>
 public sealed class FailedSyncTests
 {

@@ -4,8 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Grows a state until new work is rejected for lack of space, then keeps changing it by as much per checkpoint as the reserve
-/// allows. Every checkpoint must succeed, and the store must never run out of space for applying entries.
+/// Grows a state until new work is rejected for lack of disk space, then keeps changing its existing pages. The space reserved in
+/// the file must suffice for every checkpoint and for applying all entries.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class FullDiskTests

@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>A reader loses its checkpoint when space is needed. It must be revoked before its slots are reused.</summary>
+/// <summary>
+/// An open checkpoint reader is revoked if its checkpoint's space is needed. The revocation must complete before those file slots
+/// are reused.
+/// </summary>
 public sealed class ReaderRevocationTests
 {
     private const int Pages = 60;

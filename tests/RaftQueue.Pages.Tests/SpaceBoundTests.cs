@@ -65,7 +65,8 @@ public sealed class SpaceBoundTests
     }
 
     /// <summary>
-    /// Slots that only a reader retains are reclaimed when space is needed. The reader must never return other data instead.
+    /// If space is needed, file slots that only a reader retains are reclaimed. The reader must then report its pages as missing,
+    /// and never return the slots' new content.
     /// </summary>
     [Fact]
     public void AReaderIsRevokedWhenItsCheckpointIsDiscarded()

@@ -65,7 +65,7 @@ internal sealed class StateModel
         using PageHandle handle = store.Pin(new PageNumber(page), PageIntent.Write);
         BitConverter.TryWriteBytes(handle.Write[offset..], value);
 
-        // The bytes may be shared with a clone.
+        // Copy the page before changing it, because a clone of this model may share the array.
         byte[] changed = (byte[])_pages[page].Clone();
         BitConverter.TryWriteBytes(changed.AsSpan(offset), value);
         _pages[page] = changed;

@@ -11,9 +11,9 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
     private const int Resident = 3_000;
 
     /// <summary>
-    /// All pages are in a committed checkpoint. All have changed and are in a second checkpoint, whose table is nearly complete.
-    /// All have then changed again and been evicted. In every block of the table, some frozen pages were resident when they
-    /// changed.
+    /// Builds the worst case for metadata: every page is in a committed checkpoint, has changed for a second checkpoint that is
+    /// nearly written, and has then changed again and been evicted. In addition, every block of the page table has a frozen page
+    /// that was resident when it changed.
     /// </summary>
     [Fact]
     public void PageMetadataStaysWithinItsEstimateWhenAllPagesChangeDuringACheckpoint()

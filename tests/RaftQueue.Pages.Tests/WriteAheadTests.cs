@@ -3,7 +3,7 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Tests pages that a background loop writes before their memory is needed, and changes to them while they are written.
+/// Tests dirty pages that a background loop writes ahead of their eviction, including pages that change while they are written.
 /// </summary>
 public sealed class WriteAheadTests
 {
@@ -90,8 +90,8 @@ public sealed class WriteAheadTests
     }
 
     /// <summary>
-    /// A freeze, its end and later changes occur, in every combination, between the copy of a page and the completion of its
-    /// write.
+    /// Starts a checkpoint while background page writes are in flight, with and without later changes to those pages, and with
+    /// and without aborting the checkpoint.
     /// </summary>
     [Theory]
     [InlineData(false, false)]

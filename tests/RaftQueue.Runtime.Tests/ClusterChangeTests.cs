@@ -21,7 +21,9 @@ public sealed class ClusterChangeTests
         }
     }
 
-    /// <summary>Otherwise the shards would rebalance their leaders a few seconds later.</summary>
+    /// <summary>
+    /// After an operator moves a shard's leadership, automatic rebalancing must not move it back a few seconds later.
+    /// </summary>
     [Fact]
     public void LeadersStayWhereTheyWereMoved()
     {
@@ -98,7 +100,10 @@ public sealed class ClusterChangeTests
         Assert.False(cluster[3].Node!.RemovalBegan.IsCompleted || cluster[4].Node!.RemovalBegan.IsCompleted);
     }
 
-    /// <summary>The data directory of an unexpected node could belong to another cluster with the same name.</summary>
+    /// <summary>
+    /// A removed node must not rejoin with its old data, because that directory could belong to another cluster with the same
+    /// name.
+    /// </summary>
     [Fact]
     public void ARemovedNodeIsAddedAgainWithAnEmptyDirectoryOnly()
     {
@@ -115,7 +120,9 @@ public sealed class ClusterChangeTests
         cluster.AwaitSameState();
     }
 
-    /// <summary>The node returns after the members it knows are gone, so it must admit the new node as its leader.</summary>
+    /// <summary>
+    /// When the node returns, the other members that it knows are down, so it must accept a leader that joined in its absence.
+    /// </summary>
     [Fact]
     public void ANodeThatWasDownFollowsAnUnknownNewLeader()
     {
@@ -174,7 +181,9 @@ public sealed class ClusterChangeTests
         Assert.Equal(ClusterChangeResult.Done, Change(cluster, cluster[1], ClusterChangeKind.Remove, new NodeId(2)));
     }
 
-    /// <summary>The voter responds, but no entry could be committed with its help.</summary>
+    /// <summary>
+    /// A voter with a full disk still responds but cannot store entries, so a removal must not rely on it for the majority.
+    /// </summary>
     [Fact]
     public void AVoterWithAFullDiskDoesNotCountTowardTheMajority()
     {

@@ -20,7 +20,7 @@ public sealed class EntryBuilderTests
         byte[] body = new byte[BodyBytes];
         new Random(1).NextBytes(body);
         byte[] message = new byte[MessageJoiner.Headroom + 1 + CommandFrame.HeaderSize + body.Length];
-        int at = MessageJoiner.Headroom + 1; // After the byte that holds the frame kind.
+        int at = MessageJoiner.Headroom + 1; // Skip the byte that holds the frame kind.
         CommandFrame.WriteHeader(message.AsSpan(at), (ushort)CommandType.Enqueue, s_origin, 5, body.Length);
         body.CopyTo(message, at + CommandFrame.HeaderSize);
         ReadOnlyMemory<byte> there = message.AsMemory(at + CommandFrame.HeaderSize);

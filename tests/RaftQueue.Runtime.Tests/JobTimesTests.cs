@@ -7,7 +7,10 @@ namespace RaftQueue.Runtime.Tests;
 
 public sealed class JobTimesTests
 {
-    /// <summary>Every node applies each entry, and a restarted node applies it twice.</summary>
+    /// <summary>
+    /// A job's wait and run times must be recorded once, even though every node applies its entries and a restarted node applies
+    /// them again.
+    /// </summary>
     [Fact]
     public void EachJobIsMeasuredOnceHoweverManyNodesApplyIt()
     {

@@ -3,7 +3,9 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Entries are still applied in between, regardless of how many concurrent requests clients send.</summary>
+/// <summary>
+/// The apply loop must keep applying log entries between reads, regardless of how many concurrent reads clients send.
+/// </summary>
 public sealed class ManyReadsTests
 {
     [Fact]

@@ -59,7 +59,10 @@ public sealed class NewLeaderTimeTests
         Assert.InRange(BehindMs(), 0, 100);
     }
 
-    /// <summary>A correction after the first entry would make the time jump between two entries of the same term.</summary>
+    /// <summary>
+    /// The leader must correct its clock before the first entry of its term, because a later correction would make the time jump
+    /// between two entries of that term.
+    /// </summary>
     [Fact]
     public void ADelayedFirstEntryStartsWithTheCorrectedTime()
     {

@@ -18,7 +18,8 @@ public sealed class PendingReadTests
     }
 
     /// <summary>
-    /// A loop keeps thousands of reads in its lists while it responds to them, and each response can contain a job of a megabyte.
+    /// A completed read must drop its response, because a loop can hold thousands of reads while it responds to them, and each
+    /// response can be a megabyte.
     /// </summary>
     [Fact]
     public void ACompletedReadDoesNotRetainItsResponse()

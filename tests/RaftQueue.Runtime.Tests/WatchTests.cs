@@ -77,7 +77,8 @@ public sealed class WatchTests
     }
 
     /// <summary>
-    /// Models nodes that share one disk. No other node would be a better leader, so an election would only interrupt service.
+    /// Models nodes that share one stalled disk. No other node would be a better leader, so an election would only interrupt
+    /// service.
     /// </summary>
     [Fact]
     public void ALeaderStaysWhileAllLogsAreStalledAndStepsDownOnceFollowersRecover()

@@ -69,8 +69,8 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// Otherwise a message whose processing exceeds the visibility timeout would be redelivered forever and block the rest of its
-    /// group.
+    /// A delete with an expired receipt handle must still work. Otherwise a message whose processing exceeds the visibility
+    /// timeout would be redelivered forever and block the rest of its group.
     /// </summary>
     [Fact]
     public async Task ALateDeleteStillDeletesTheMessage()

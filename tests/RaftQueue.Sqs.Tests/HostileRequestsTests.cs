@@ -80,7 +80,7 @@ public sealed class HostileRequestsTests(TestNode node) : IClassFixture<TestNode
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
         reply = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"q","MessageBody":"{{new string('x', 9 << 20)}}"}""");
         Assert.Equal((400, "com.amazonaws.sqs#InvalidParameterValue"), (reply.Status, reply.Json["__type"]!.GetValue<string>()));
-        // A message at the size limit is accepted even if escaping makes the request larger.
+        // A message at the size limit is accepted even if JSON escaping makes the request larger than the limit.
         string quotes = new('"', 1 << 20);
         await _http.SendTextAsync("quotes", quotes);
         Assert.Equal(quotes, (await _http.ReceiveAsync("quotes"))!["Body"]!.GetValue<string>());

@@ -86,7 +86,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(body, (await _http.ReceiveAsync("others"))!["Body"]!.GetValue<string>());
     }
 
-    /// <summary>In the second case, the attributes exceed the size limit of job headers.</summary>
+    /// <summary>With a length of 200,000, the message attributes are too large to be stored in the job's headers.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(200_000)]
@@ -158,7 +158,10 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await _http.GetReplyAsync($"/v1/jobs/{job["id"]}")).Status);
     }
 
-    /// <summary>Some clients reject a <c>DelaySeconds</c> of more than 15 minutes.</summary>
+    /// <summary>
+    /// Some clients reject a <c>DelaySeconds</c> of more than 15 minutes, so the message attribute <c>RaftQueue.DelayMs</c> can
+    /// set a longer delay.
+    /// </summary>
     [Fact]
     public async Task AnAttributeCanSetTheDelay()
     {

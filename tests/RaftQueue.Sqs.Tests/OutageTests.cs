@@ -8,7 +8,8 @@ namespace RaftQueue.Sqs.Tests;
 public sealed class OutageTests
 {
     /// <summary>
-    /// Waits out the 20 seconds for which a node holds requests, and then needs an election within another 20 seconds.
+    /// This test is slow because it first waits out the 20 seconds for which a leaderless node holds requests. It then restores
+    /// the second node, and a leader must be elected within another 20 seconds.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
@@ -23,7 +24,7 @@ public sealed class OutageTests
         Task<Reply> refused = http.JsonAsync("SendMessage", """{"QueueUrl":"early","MessageBody":"it may still be sent"}""");
         Task<Reply> inForm = http.FormAsync("Action=DeleteMessage&QueueUrl=q&ReceiptHandle=0000000000000g000000000001.1");
 
-        // These actions are served from the node's local state.
+        // These actions succeed without a leader, because they are served from the node's local state.
         Assert.Contains("/before", (await http.JsonAsync("ListQueues", "{}")).Text, StringComparison.Ordinal);
         Assert.Equal(200, (await http.JsonAsync("GetQueueUrl", """{"QueueName":"q"}""")).Status);
         Assert.Equal(200, (await http.JsonAsync("GetQueueAttributes", """{"QueueUrl":"q","AttributeNames":["All"]}""")).Status);

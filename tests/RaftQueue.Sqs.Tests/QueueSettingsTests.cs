@@ -4,7 +4,6 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Tests the SQS actions that manage existing queues.</summary>
 public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -54,7 +53,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
             ("bad", "arn:aws:sqs:us-east-1:000000000000:work"),
             (dead["Body"]!.GetValue<string>(), dead["Attributes"]!["DeadLetterQueueSourceArn"]!.GetValue<string>())
         );
-        // the id is preserved so that the message can be traced in logs
+        // The message keeps its id in the dead letter queue, so that it can be traced in logs.
         Assert.Equal(id, dead["MessageId"]!.GetValue<string>());
         Assert.Null(await _http.ReceiveAsync("work"));
 
@@ -101,7 +100,9 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await _http.GetReplyAsync($"/v1/operations/{task.Json["TaskHandle"]}")).Status);
     }
 
-    /// <summary>Queues created through the HTTP API may have such names.</summary>
+    /// <summary>
+    /// A colon also separates the parts of an ARN, but queues created through the HTTP API may have one in their name.
+    /// </summary>
     [Fact]
     public async Task ADeadLetterQueueNameMayContainAColon()
     {
@@ -137,7 +138,9 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(200, (await _http.FormAsync("Action=PurgeQueue", "/000000000000/gone")).Status);
     }
 
-    /// <summary>Application test suites purge a queue between tests.</summary>
+    /// <summary>
+    /// Application test suites purge a queue between tests and do not expect messages from an earlier test to reappear.
+    /// </summary>
     [Fact]
     public async Task AMessageInFlightDuringAPurgeIsNotRedelivered()
     {

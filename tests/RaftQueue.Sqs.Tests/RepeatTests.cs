@@ -38,7 +38,9 @@ public sealed class RepeatTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotEqual(first.Text, other.Text);
     }
 
-    /// <summary>The AWS SDK for PHP uses a different header name.</summary>
+    /// <summary>
+    /// The AWS SDK for PHP sends the invocation id in <c>aws-sdk-invocation-id</c> instead of <c>amz-sdk-invocation-id</c>.
+    /// </summary>
     [Fact]
     public async Task ARetriedCallFromPhpSendsOnce()
     {

@@ -118,8 +118,9 @@ public sealed class CrashEverywhereTests
     }
 
     /// <summary>
-    /// The first startup crashes at an arbitrary operation. The second still sees its unsynced writes and loses power at an
-    /// arbitrary operation. The segment is large enough that a startup copies it entirely and replaces it with the copy.
+    /// Startup is crashed twice, at every pair of disk operations: first by process death, which leaves its unsynced writes
+    /// visible to the next startup, and then by power loss. The segment is large enough that a startup copies it entirely and
+    /// replaces it with the copy.
     /// </summary>
     [Fact]
     public void TwoConsecutiveCrashesDuringStartupLoseNothing()

@@ -87,7 +87,9 @@ public sealed class DiskFullTests
         }
     }
 
-    /// <summary>The log has used all the space that it may use, yet any number of restarts must succeed.</summary>
+    /// <summary>
+    /// The disk is full and the log has also used up its reserve, so it cannot append. Any number of restarts must still succeed.
+    /// </summary>
     [Fact]
     public void AStuckLogRestartsRepeatedly()
     {

@@ -66,7 +66,6 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Equal(10, file.Length);
     }
 
-    /// <summary>Regardless of page cache advice, allocated space reads as zeros and written data reads back unchanged.</summary>
     [Fact]
     public void AdviceChangesNothing()
     {
@@ -86,7 +85,10 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Equal(expected, read);
     }
 
-    /// <summary>The operating system decides whether the data is cached, but any data that is returned must be correct.</summary>
+    /// <summary>
+    /// A non-blocking read may fail if the operating system has not cached the data, but any data that it returns must be
+    /// correct.
+    /// </summary>
     [Fact]
     public void ANonBlockingReadReturnsTheFileContent()
     {
@@ -139,7 +141,8 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     /// <summary>
-    /// A canary test that needs no root privileges: calls that the kernel is certain to reject must not appear to succeed.
+    /// Makes system calls that the kernel is certain to reject, and checks that none of them appears to succeed. The test needs
+    /// no root privileges.
     /// </summary>
     [Fact]
     public void KernelErrorsAreReported()
@@ -152,20 +155,20 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         DiskException sync = Assert.Throws<DiskException>(pipe.DataSync);
         Assert.Equal((true, InvalidArgument), (sync.IsSync, sync.Errno));
 
-        // A descriptor that is closed without the file object's knowledge.
+        // Syncing a descriptor that was closed without the file object's knowledge returns EBADF.
         int descriptor = Open("/dev/null", 2);
         using IDiskFile gone = Wrap(new SafeFileHandle(descriptor, ownsHandle: false));
         Assert.Equal(0, Close(descriptor));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(gone.DataSync).Errno);
 
-        // A write to a read-only descriptor and a read from a write-only one.
+        // Writing to a read-only descriptor or reading from a write-only one returns EBADF.
         using IDiskFile readOnly = Wrap(new SafeFileHandle(Open("/dev/null", 0), ownsHandle: true));
         using IDiskFile writeOnly = Wrap(new SafeFileHandle(Open("/dev/null", 1), ownsHandle: true));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteAt(0, [1])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => readOnly.WriteGatherAt(0, [new byte[1]])).Errno);
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(() => writeOnly.ReadAt(0, new byte[1])).Errno);
 
-        // A device that is always full.
+        // Writing to /dev/full always returns ENOSPC.
         using IDiskFile full = disk.Open("/dev/full", create: false);
         DiskException write = Assert.Throws<DiskException>(() => full.WriteAt(0, [1]));
         Assert.Equal(NoSpace, write.Errno);
@@ -208,7 +211,7 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         Assert.Contains(report.Notes, note => note == "shard 0: entries 1 to 700 of term 1");
     }
 
-    /// <summary>Wraps a handle that the test opened in this disk's file implementation.</summary>
+    /// <summary>Wraps a handle that the test opened in the file class of the disk under test.</summary>
     protected abstract IDiskFile Wrap(SafeFileHandle handle);
 
     private IDisposable LockDirectory(string directory) => ((SystemDisk)disk).LockDirectory(directory);

@@ -28,7 +28,8 @@ public sealed class HardStateTests
     }
 
     /// <summary>
-    /// A reported hard state must survive even if one file has reverted to older content while the other is being written.
+    /// A hard state (term and vote) that was reported as persisted must survive, even if one of its two files has reverted to
+    /// older content and the node crashes during the next write.
     /// </summary>
     [Theory]
     [InlineData("hardstate-a")]
@@ -59,7 +60,10 @@ public sealed class HardStateTests
         }
     }
 
-    /// <summary>This holds even though the copies in the other slot are intact, because they may be older.</summary>
+    /// <summary>
+    /// Each hard state file has two slots. If the same slot is corrupt in both files, the node must not fall back to the other
+    /// slot, because it may hold an older term and vote.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

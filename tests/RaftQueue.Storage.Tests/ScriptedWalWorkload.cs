@@ -5,8 +5,9 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Storage.Tests;
 
 /// <summary>
-/// Drives a log through all of its operations and tracks both what was submitted to it and what it reported as persisted. In
-/// quorum-memory mode, a reported write counts only once the log marks it as durable.
+/// Drives a write-ahead log through all of its operations and tracks what was submitted and what was reported as persisted, so
+/// that recovery after a crash can be checked. If the log reports writes before syncing them (quorum-memory mode), a write counts
+/// as persisted only once the log's durable index covers it.
 /// </summary>
 internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWalListener
 {
@@ -15,7 +16,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
     private readonly FakeClock _clock = new();
     private readonly HashSet<(int Shard, long Index, long Term)> _everAppended = [];
 
-    // The expected log after each call, in call order. Recovery must never return a version older than the last reported one.
+    // For each shard, the successive versions of the expected log, each mapping index to term. Recovery must never return a
+    // version older than the last one that was reported as persisted.
     private readonly List<Dictionary<long, long>>[] _versions =
     [
         [
@@ -193,8 +195,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
     }
 
     /// <summary>
-    /// Returns the index of a version, no older than the reported one, that matches the recovered log apart from released
-    /// entries, or -1. Recovery may keep only a prefix of a batch.
+    /// Returns the position in <c>_versions</c> of the expected log that matches the recovered one, ignoring released entries.
+    /// Returns -1 if no version matches that is at least as new as the last one reported as persisted.
     /// </summary>
     private int FindVersion(int shard, Dictionary<long, long> found, RecoveredShard recovered)
     {
@@ -223,7 +225,7 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
         List<LogEntry> entries = TestEntries.Range(shard, term, first, last, bodyBytes);
         foreach (LogEntry entry in entries)
         {
-            // A batch may end at any entry, so each entry creates a version.
+            // Recovery may keep only a prefix of a batch, so record a version of the expected log after each entry.
             _everAppended.Add((shard, entry.Index.Value, term));
             Dictionary<long, long> version = new(_versions[shard][^1].Where(pair => pair.Key < entry.Index.Value))
             {
@@ -243,7 +245,7 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
 
     private void Release(int shard, long index)
     {
-        // A checkpoint covers only durable entries.
+        // In production, entries are released by a checkpoint, which covers only durable entries. Wait until they are durable.
         while (_wal!.DurableIndex(new ShardId((ushort)shard)).Value < index)
         {
             _clock.AdvanceMs(20);

@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>Checks that segments are prepared on a separate loop, and by the log loop only if it runs out of spares.</summary>
+/// <summary>
+/// Checks that spare log segments are preallocated on a separate loop, and that the loop that writes the log allocates one itself
+/// only if no spare is left.
+/// </summary>
 public sealed class SegmentPreparationTests
 {
     private const string WalDirectory = WalFixture.Directory + "/wal";
@@ -109,7 +112,6 @@ public sealed class SegmentPreparationTests
         Assert.Equal([true, false], fixture.Listener.Full);
     }
 
-    /// <summary>The disk can also fill up during preparation, if another file takes the space.</summary>
     [Fact]
     public void APartialSegmentIsDiscardedWhenTheDiskFillsUp()
     {

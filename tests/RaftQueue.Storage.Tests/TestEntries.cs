@@ -45,7 +45,6 @@ internal static class TestEntries
         return entries;
     }
 
-    /// <summary>Returns all readable entries of a shard.</summary>
     public static List<LogEntry> ReadAll(WriteAheadLog wal, int shard)
     {
         IStoredLog log = wal.Log(new ShardId((ushort)shard));

@@ -52,13 +52,16 @@ internal sealed class WalFixture
         }
     }
 
-    /// <summary>Runs only the log's loop.</summary>
+    /// <summary>Runs the log loop, but not the segment preparation loop, until it is no longer due.</summary>
     public void RunLog()
     {
         while (Wal.RunOnce() <= Clock.MonotonicMicroseconds) { }
     }
 
-    /// <summary>Runs the loops and advances the clock far enough for the log to write its idle sync mark.</summary>
+    /// <summary>
+    /// Runs the loops and advances the clock until the idle log writes its sync mark, which records that everything before it was
+    /// synced.
+    /// </summary>
     public void RunToMark()
     {
         Run();

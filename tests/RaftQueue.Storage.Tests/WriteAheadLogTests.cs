@@ -245,7 +245,8 @@ public sealed class WriteAheadLogTests
     }
 
     /// <summary>
-    /// A checkpoint waits for the durable index, and must not cover entries that the medium still holds in an older version.
+    /// A checkpoint may cover entries up to the durable index. That index must therefore drop when entries are overwritten,
+    /// because the disk holds their old versions until the next sync.
     /// </summary>
     [Fact]
     public void EntriesThatOverwriteSyncedOnesAreNotDurableUntilSynced()

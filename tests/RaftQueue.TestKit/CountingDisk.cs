@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// A disk that records reads and can make them fail with EIO, either everywhere or only if they touch a given slot.
+/// A disk that records reads and can make them fail with EIO, either everywhere or only if they touch a given 4 KiB slot of the
+/// file.
 /// </summary>
 public sealed class CountingDisk(FakeDisk disk) : IDisk
 {
@@ -13,11 +14,12 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
 
     public long Writes { get; private set; }
 
-    /// <summary>Gets the reads and the advice calls, in order. Reads have no advice.</summary>
+    /// <summary>Gets the reads and the page cache advice calls, in order. <c>Advice</c> is null for a read.</summary>
     public List<(DiskAdvice? Advice, long Offset, long Length)> Calls { get; } = [];
 
     /// <summary>
-    /// Gets or sets whether non-blocking reads can succeed. <see cref="FakeDisk"/> lets every second one succeed.
+    /// Gets or sets whether non-blocking reads can succeed. If true, they are passed to <see cref="FakeDisk"/>, which lets every
+    /// second one succeed.
     /// </summary>
     public bool IsCached { get; set; }
 

@@ -14,7 +14,8 @@ public enum DiskOperation
     CreateDirectory,
 
     /// <summary>
-    /// A read. It changes nothing, so it is not counted in the operation numbers, but errors can be injected into it.
+    /// A read. Errors can be injected into it, but it does not count toward <c>FakeDisk.Operations</c>, because it changes
+    /// nothing.
     /// </summary>
     Read,
 }

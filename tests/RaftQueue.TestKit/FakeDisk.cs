@@ -24,7 +24,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     private int _readsNow;
     private bool _crashed;
 
-    /// <summary>Gets the number of operations since the disk was created.</summary>
+    /// <summary>Gets the number of modifying operations since the disk was created. Reads are not counted.</summary>
     public long Operations { get; private set; }
 
     /// <summary>Gets a hash of every operation's file, offset and data. Identical runs have equal digests.</summary>
@@ -69,7 +69,6 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     /// <summary>Gets or sets a callback that receives the path and offset before every write.</summary>
     public Action<string, long>? OnWrite { get; set; }
 
-    /// <summary>Returns the number of operations of the given kind so far.</summary>
     public long CountOf(DiskOperation kind) => Volatile.Read(ref _counts[(int)kind]);
 
     /// <summary>
@@ -115,7 +114,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Corrupts the medium by flipping one bit. This does not count as a write.</summary>
+    /// <summary>
+    /// Corrupts a file by flipping one bit, both on the medium and for readers. This does not count as an operation.
+    /// </summary>
     public void FlipBit(string path, long offset, int bit)
     {
         lock (_gate)
@@ -219,7 +220,10 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
     }
 
-    /// <summary>Returns the size of a file without its trailing zeros. Segments are preallocated beyond their content.</summary>
+    /// <summary>
+    /// Returns the size of a file without its trailing zeros, which shows how much of a preallocated log segment has been
+    /// written.
+    /// </summary>
     public long UsedLengthOf(string path)
     {
         lock (_gate)
@@ -303,7 +307,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
                 return;
             Begin(DiskOperation.CreateDirectory, path);
 
-            // A new directory is durable immediately, because the contract requires each parent to be synced.
+            // A new directory is durable immediately, because IDisk requires this method to sync each parent directory.
             for (string? at = Key(path); !string.IsNullOrEmpty(at); at = Path.GetDirectoryName(at))
             {
                 _directories.TryAdd(at, new FakeDirectory());
@@ -465,7 +469,10 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
             }
         }
 
-        /// <summary>Every second call finds the data cached, regardless of the state of the device.</summary>
+        /// <summary>
+        /// Simulates the page cache: every second call succeeds, even if the device is broken, unless
+        /// <see cref="HasNothingInMemory"/> is set.
+        /// </summary>
         public bool TryReadNow(long offset, Span<byte> buffer)
         {
             lock (disk._gate)

@@ -14,13 +14,15 @@ internal sealed class FakeInode
 
     private readonly Dictionary<long, FakePage> _pages = [];
     private readonly List<FakePage> _dirty = [];
-    private bool _wasCorrupted; // set once any part of the file has been corrupted
+
+    // Set once any part of the file has been corrupted, so that intact files need not be scanned.
+    private bool _wasCorrupted;
 
     public long Length { get; private set; }
 
     public long DurableLength { get; private set; }
 
-    /// <summary>Gets whether the file contains corrupted bytes that have not been overwritten since.</summary>
+    /// <summary>Gets whether the file contains injected corruption that has not been overwritten since.</summary>
     public bool IsCorrupted =>
         _wasCorrupted && _pages.Any(pair => pair.Key * PageBytes < Math.Max(Length, DurableLength) && pair.Value.IsCorrupted);
 

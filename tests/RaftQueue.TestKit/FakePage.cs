@@ -13,7 +13,8 @@ internal sealed class FakePage
     private byte _ghost;
     private List<(int From, int To)>? _corruption;
 
-    // corrupted ranges on the medium, while it differs from the current content
+    // The corrupted ranges of the medium's content. Tracked separately from those that readers see only while the page has
+    // unsynced writes.
     private List<(int From, int To)>? _mediumCorruption;
 
     /// <summary>Gets the content that readers see. Callers must not modify it. Blank pages share one array of zeros.</summary>
@@ -37,7 +38,9 @@ internal sealed class FakePage
     /// <summary>Gets the content on the medium. Callers must not modify it.</summary>
     public byte[] Medium => _durable ?? Current;
 
-    /// <summary>Gets whether any sector is dirty or a ghost.</summary>
+    /// <summary>
+    /// Gets whether any sector has a write that has not reached the medium, because it was not synced yet or its sync failed.
+    /// </summary>
     public bool DiffersFromMedium => _durable is not null;
 
     /// <summary>
@@ -49,8 +52,8 @@ internal sealed class FakePage
     {
         if (_durable is null)
         {
-            // The existing array becomes the medium's content. The new array starts with the bytes that this write does not
-            // cover.
+            // This is the first unsynced write, so keep the existing array as the medium's content. Readers get a new array,
+            // initialized with the bytes that this write does not cover.
             _durable = Current;
             Current = PageArrays.Rent();
             int end = offset + data.Length;
@@ -153,7 +156,6 @@ internal sealed class FakePage
         RecordCorruption(offset, offset + 1);
     }
 
-    /// <summary>Returns the page's arrays to the pool.</summary>
     public void Release()
     {
         PageArrays.Return(Current);

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// Runs all loops on the caller's thread, one slice at a time. A seeded generator picks the next loop from those that are due.
-/// Exceptions propagate from <see cref="RunSlice"/> instead of going to a handler.
+/// Runs all event loops on the caller's thread, one slice (a single iteration of one loop) at a time. A seeded generator picks
+/// the next loop from those that are due, so runs are reproducible. Exceptions propagate from <see cref="RunSlice"/> instead of
+/// going to a handler.
 /// </summary>
 public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 {
@@ -29,10 +30,9 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>The name of the loop that ran last.</summary>
     public string? LastLoop { get; private set; }
 
-    /// <summary>Gets the number of slices that have run.</summary>
+    /// <summary>Gets the total number of loop iterations (slices) that have run.</summary>
     public long Slices { get; private set; }
 
     /// <summary>Returns the number of slices that the loops with this name have run.</summary>
@@ -103,7 +103,10 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>Makes all current stalls and slowdowns last until the loop is held or slowed again.</summary>
+    /// <summary>
+    /// Removes the end time of every stall and slowdown that is in effect, so that each lasts until another call to
+    /// <see cref="Hold"/> or <see cref="Slow"/> replaces it.
+    /// </summary>
     public void MakeStallsPermanent()
     {
         long now = clock.MonotonicMicroseconds;

@@ -38,7 +38,10 @@ public sealed class ObjectGraph
         return bytes;
     }
 
-    /// <summary>A CoreCLR method table starts with the element size (16 bits) and stores the base size at offset 4.</summary>
+    /// <summary>
+    /// Returns the heap size of an object, read from its CoreCLR method table. The table starts with the element size (16 bits)
+    /// and stores the base size at offset 4.
+    /// </summary>
     private static long SizeOf(object value)
     {
         nint table = value.GetType().TypeHandle.Value;
@@ -53,7 +56,8 @@ public sealed class ObjectGraph
     }
 
     /// <summary>
-    /// A struct is part of its container, so only its fields are followed. Reflection objects belong to the runtime.
+    /// Schedules an object to be counted. For a struct, only its fields are followed, because its size is part of its
+    /// container's. Reflection objects are skipped, because the runtime owns them.
     /// </summary>
     private void Visit(object? value, Type declared)
     {

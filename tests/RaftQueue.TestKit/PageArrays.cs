@@ -1,8 +1,8 @@
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// A per-thread pool of page-sized arrays that is shared by successive disks. A run writes tens of thousands of pages, and such
-/// long-lived arrays are expensive to collect. Rented arrays are not cleared.
+/// A per-thread pool of page-sized arrays, reused by successive <c>FakeDisk</c> instances. A simulation run writes tens of
+/// thousands of pages, and such long-lived arrays are expensive to garbage collect. Rented arrays are not cleared.
 /// </summary>
 internal static class PageArrays
 {

@@ -4,7 +4,6 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Testing.Tests;
 
-/// <summary>Tests job dependencies in the test queue.</summary>
 public sealed class DependencyTests : IDisposable
 {
     public sealed record Part(int Size);

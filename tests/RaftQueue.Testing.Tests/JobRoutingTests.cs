@@ -74,7 +74,10 @@ public sealed class JobRoutingTests
     public Task GenericTypesRunInTheHandlersOfTheirTypeArguments() =>
         AssertDistinctAsync(new Sync<Welcome>(new(1)), new Sync<Invoice>(new(2)));
 
-    /// <summary>The consumer does not know the producer's type, so it cannot detect a collision at startup.</summary>
+    /// <summary>
+    /// The consumer has a handler for only one of two similarly named types, so it cannot detect a name collision at startup.
+    /// Their job type names must differ anyway.
+    /// </summary>
     [Fact]
     public async Task AJobDoesNotRunInTheOnlyHandlerOfASimilarType()
     {

@@ -129,7 +129,10 @@ public sealed class TestQueueTests
         Assert.Equal([JobState.Succeeded, JobState.Scheduled, JobState.Succeeded], queue.Jobs.Select(job => job.State));
     }
 
-    /// <summary>The final progress of a short job is never sent to a real cluster, so applications must not rely on it.</summary>
+    /// <summary>
+    /// The test queue discards a job's progress when the job finishes. A real cluster never receives the final progress of a
+    /// short job, so applications must not rely on it.
+    /// </summary>
     [Fact]
     public async Task ProgressIsVisibleOnlyWhileTheHandlerRuns()
     {
@@ -154,7 +157,10 @@ public sealed class TestQueueTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
     }
 
-    /// <summary>On a real cluster, the job would be released for another worker that handles the type.</summary>
+    /// <summary>
+    /// A real worker would release the job for another worker that handles its type. The test queue has no other workers, so it
+    /// throws instead.
+    /// </summary>
     [Fact]
     public async Task AJobWithoutAHandlerThrowsAnErrorThatNamesItsType()
     {

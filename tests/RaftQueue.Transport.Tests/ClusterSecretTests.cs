@@ -72,7 +72,7 @@ public sealed class ClusterSecretTests
         byte[] greeting = new byte[40];
         await RelayAsync(fromOne, toTwo, greeting);
         await ReadAsync(toTwo, greeting);
-        greeting[4] = 3; // the id of the node that node 1 dialed
+        greeting[4] = 3; // Make node 2's greeting appear to come from node 3, which node 1 dialed.
         await fromOne.SendAsync(greeting);
         await RelayAsync(fromOne, toTwo, new byte[64]);
         await two.Handler.UntilAsync(events =>

@@ -101,7 +101,10 @@ public sealed class DuplicateConnectionTests
         Assert.Equal(0, next.Handler.Count("runs already"));
     }
 
-    /// <summary>The old process lost power or was partitioned, so nothing signals that its connection is dead.</summary>
+    /// <summary>
+    /// The old process lost power or was partitioned, so its connection was never closed. The node detects this with a ping that
+    /// times out.
+    /// </summary>
     [Fact]
     public async Task ANewProcessOfANodeIsAcceptedIfTheOldOneDoesNotRespond()
     {
@@ -124,7 +127,9 @@ public sealed class DuplicateConnectionTests
     }
 
     /// <summary>
-    /// The duplicate process may have reached only this peer first, just after the peer started, while all other peers reject it.
+    /// A peer rejects this node because a second process with the same id is connected to it. That process may have won only the
+    /// race to this one peer, just after the peer started, so a node that has already been connected retries once before it
+    /// stops.
     /// </summary>
     [Fact]
     public async Task APreviouslyConnectedNodeStopsOnlyAfterASecondRejection()

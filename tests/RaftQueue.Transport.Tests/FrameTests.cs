@@ -32,7 +32,7 @@ public sealed class FrameTests
                 using var queue = new SendQueue(long.MaxValue, long.MaxValue);
                 foreach (byte[] message in messages)
                 {
-                    // The queue copies all, part or none of the message.
+                    // Vary how much of the message the queue copies and how much it only references: all, part or none.
                     int copied =
                         random.Next(4) == 0 ? message.Length
                         : random.Next(2) == 0 ? Math.Min(message.Length, random.Next(100))
@@ -164,8 +164,8 @@ public sealed class FrameTests
         using var queue = new SendQueue(long.MaxValue, long.MaxValue);
         byte[] message = new byte[1_000];
         Cycle(queue, message);
-        // The runtime may allocate once on this thread when it recompiles a method, whereas the queue would allocate in every
-        // attempt.
+        // Try up to three times, because the runtime may allocate once on this thread when it recompiles a method. If the queue
+        // itself allocated, every attempt would show it.
         long allocated = long.MaxValue;
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {

@@ -215,7 +215,8 @@ public sealed class HostileConnectionTests
         using RawPeer slow = await RawPeer.HandshakenAsync(one, 2);
         await one.Handler.UntilAsync("connected");
         int accepted = 0;
-        // The message length does not divide any kernel buffer size, so some messages are sent partially.
+        // Fill the send queue. The message length does not divide any kernel buffer size, so some messages are written to the
+        // socket only partially.
         while (one.Send(two, Numbered(accepted)))
             accepted++;
         Assert.True(accepted * 9_001L > 32L << 20, $"{accepted} messages");

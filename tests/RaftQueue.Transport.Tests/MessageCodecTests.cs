@@ -87,8 +87,8 @@ public sealed class MessageCodecTests
     }
 
     /// <summary>
-    /// A sender that does not know the field writes zeros, and a receiver that reads it as the hint of a heartbeat reply ignores
-    /// it.
+    /// A heartbeat reply stores <c>ApplyStuckMs</c> plus one in its otherwise unused hint field, so that zero means none. This is
+    /// compatible with versions that do not know the value, because they write zero there and ignore the field when reading.
     /// </summary>
     [Theory]
     [InlineData(null, 0)]
@@ -117,7 +117,8 @@ public sealed class MessageCodecTests
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(16), int.MaxValue);
 
-        // The runtime may allocate once on this thread when it compiles code; the decoder would allocate in every round.
+        // Take the minimum of three rounds, because the runtime may allocate once on this thread when it compiles code. If the
+        // decoder itself allocated, every round would show it.
         long allocated = long.MaxValue;
         for (int round = 0; round < 3; round++)
         {

@@ -59,7 +59,8 @@ public sealed class PeerTlsTests : IDisposable
             }
         );
         one.Start(two);
-        // a certificate for another host would still allow dialing out
+        // Node 2 must not dial if its certificate is for another host, because that certificate could still be accepted on an
+        // outgoing connection.
         if (certificate != "for another host")
             two.Start(one);
         else
@@ -75,7 +76,8 @@ public sealed class PeerTlsTests : IDisposable
     public async Task ACertificateCannotAuthenticateAnotherNode()
     {
         await using TestNode one = Node(1, Of(_authority));
-        await using TestNode three = Node(2, Of(_authority, IPAddress.Parse("127.0.0.3"))); // claims to be node 2
+        // This node has the certificate of node 3 but claims to be node 2.
+        await using TestNode three = Node(2, Of(_authority, IPAddress.Parse("127.0.0.3")));
         one.Network.UpdatePeers([new PeerAddress(three.Id, "127.0.0.2:1")]);
         one.Network.Start(one.Handler);
         three.Start(one);
@@ -87,8 +89,8 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     /// <summary>
-    /// A new node's settings list only the other nodes, so its address is initially unknown. The same applies to a node that was
-    /// added while this node was down.
+    /// A node must accept a connection from a member whose address it does not know yet. This happens on a new node, whose
+    /// settings list only the other nodes, and on a node that was down while the member was added.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -113,7 +115,9 @@ public sealed class PeerTlsTests : IDisposable
         using var stream = new System.Net.Security.SslStream(new NetworkStream(socket), false, (_, shown, _, _) =>
             shown is not null
         );
-        await stream.AuthenticateAsClientAsync("127.0.0.1"); // in TLS 1.3, the server validates the client afterwards
+        // This succeeds, because in TLS 1.3 the server validates the client's certificate only after the client has finished its
+        // handshake.
+        await stream.AuthenticateAsClientAsync("127.0.0.1");
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
             if (await stream.ReadAsync(new byte[1]) == 0)

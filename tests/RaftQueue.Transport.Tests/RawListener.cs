@@ -25,7 +25,9 @@ internal sealed class RawListener : IDisposable
         return await RawPeer.GreetAsync(await _listener.AcceptAsync(limit.Token), self: 2);
     }
 
-    /// <summary>Returns both ends of a new connection, one of them wrapped as in the code under test.</summary>
+    /// <summary>
+    /// Opens a loopback connection and returns one end as a <see cref="PeerConnection"/> and the other as a plain socket.
+    /// </summary>
     public async Task<(PeerConnection Connection, Socket OtherEnd)> PairAsync(TransportOptions options)
     {
         var end = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -96,7 +96,7 @@ internal sealed class RawPeer : IDisposable
     {
         while (await ReadAsync() is not null)
         {
-            // Ignore frames that are still in flight.
+            // Discard the frame.
         }
     }
 

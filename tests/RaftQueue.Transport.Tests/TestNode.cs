@@ -8,7 +8,7 @@ namespace RaftQueue.Transport.Tests;
 /// </summary>
 internal sealed class TestNode : IAsyncDisposable
 {
-    /// <summary>A generous timeout that allows for a busy machine.</summary>
+    /// <summary>The value of all transport timeouts. It is generous so that a busy machine does not trigger them.</summary>
     private const int TimeoutMs = 30_000;
     private readonly ConcurrentQueue<Exception> _bugs = new();
 

@@ -105,7 +105,7 @@ public sealed class TransferTests
         TransferReadResult response = await stream.ReadAsync(CancellationToken.None);
         if (response.Broken is null)
         {
-            // That response was already in flight.
+            // The sender responded just before it stopped, so only the next request can fail.
             Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
             response = await stream.ReadAsync(CancellationToken.None);
         }
@@ -212,7 +212,8 @@ public sealed class TransferTests
             using RawPeer sender = await AcceptTransferAsync(listener);
             await using ITransferStream? stream = (await opening).Stream;
             if (stream is null)
-                continue; // the same timeout also covers opening the transfer, and the sender was too slow
+                // The short idle timeout also covers opening the transfer. Retry if it expired before the transfer was open.
+                continue;
             Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
             Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
             break;
@@ -290,7 +291,10 @@ public sealed class TransferTests
         }
     }
 
-    /// <summary>Dials again if a short idle timeout closes the connection before the request arrives.</summary>
+    /// <summary>
+    /// Opens a transfer from the node over a raw connection. Dials again if the node's short idle timeout closes the connection
+    /// before the request arrives.
+    /// </summary>
     private static async Task<RawPeer> OpenRawTransferAsync(TestNode node)
     {
         for (int attempt = 0; attempt < 100; attempt++)

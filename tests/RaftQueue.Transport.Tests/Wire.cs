@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>Generators and encoders of wire messages.</summary>
+/// <summary>Property-test generators and encoding helpers for the messages that nodes exchange.</summary>
 internal static class Wire
 {
     private static readonly Gen<long> s_positions = Gen.OneOf(

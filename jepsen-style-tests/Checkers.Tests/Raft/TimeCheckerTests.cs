@@ -50,7 +50,10 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 63_500, afterMs: 3_000, agreedMs: Start + 90_000), "more than corrections may add");
     }
 
-    /// <summary>The clocks that allowed the step may have changed by the time the next entry is stamped.</summary>
+    /// <summary>
+    /// A forward step of cluster time must be checked against the nodes' clocks when it happens, because those clocks may have
+    /// changed by the time the next entry is stamped.
+    /// </summary>
     [Fact]
     public void AStepBetweenTwoEntriesIsCheckedWhenItHappens()
     {
@@ -92,7 +95,7 @@ public sealed class TimeCheckerTests
         Fails(() => Look(9_000), "behind the median");
     }
 
-    /// <summary>Many small steps may not add up to more than one large step.</summary>
+    /// <summary>The limit on clock corrections is cumulative, so many small forward steps cannot be used to exceed it.</summary>
     [Fact]
     public void SmallStepsAddUp()
     {
@@ -119,7 +122,10 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 999, afterMs: 1_000), "time goes back");
     }
 
-    /// <summary>The first entry after a pause may be a membership change that is stamped before the pause is corrected.</summary>
+    /// <summary>
+    /// After a leader's process was paused, cluster time may catch up in one step. That step may come after the first new entry,
+    /// because a membership change can be stamped before the correction.
+    /// </summary>
     [Fact]
     public void APauseMayBeCorrectedInOneStep()
     {

@@ -33,8 +33,8 @@ public sealed class GroundTruth
     public IReadOnlyList<ShardGroundTruth> Shards { get; private set; } = [];
 
     /// <summary>
-    /// The discrepancies found, in log order: responses that differ from the model's (P6), and calls that were rejected but are
-    /// in the log or were accepted but are not (P1, P10).
+    /// The discrepancies found, in log order: responses that differ from the model's (P6), rejected calls that are in the log,
+    /// and acknowledged calls that are missing from it (P1, P10).
     /// </summary>
     public IReadOnlyList<(string Property, string What)> Differences => _differences;
 
@@ -92,7 +92,8 @@ public sealed class GroundTruth
     }
 
     /// <summary>
-    /// Records that the log contains the command that produced this call's response. Returns false if it was already recorded.
+    /// Records that the log contains the command that produced this call's response. Returns false if this was already recorded
+    /// for the call.
     /// </summary>
     internal bool MarkFoundInLog(Operation call) => _foundInLog.Add(call);
 

@@ -38,15 +38,18 @@ public sealed class LogGrant
     public Operation? Call { get; init; }
 
     /// <summary>
-    /// The verb that last ended the lease, or "expiry" (even if a late extend revived the lease); null if the lease has not
-    /// ended.
+    /// What last ended the lease: the name of a call, such as "ack", or a cause, such as "revoke" or "expiry". It remains
+    /// "expiry" even if a late extend revived the lease. Null if the lease has not ended.
     /// </summary>
     public string? EndedBy { get; set; }
 
     /// <summary>Whether the lease expired, regardless of any late call afterwards.</summary>
     public bool HadExpired { get; set; }
 
-    /// <summary>The index at which the lease first ended. A late call may follow its expiry.</summary>
+    /// <summary>
+    /// The log index at which the lease first ended. It does not change if the worker still uses the token after the lease has
+    /// expired.
+    /// </summary>
     public LogIndex EndIndex { get; set; }
 
     public long EndStampMs { get; set; }

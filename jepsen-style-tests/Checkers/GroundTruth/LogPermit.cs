@@ -2,7 +2,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Records that a worker leased a job to which a limit applies, or regained it with a late extend.</summary>
+/// <summary>
+/// Records that a job to which a limit applies became leased, either by a grant or by a late extend, which revives an expired
+/// lease.
+/// </summary>
 /// <param name="Name">The named limit or, for the queue's own <c>concurrency</c>, a description of the queue.</param>
 /// <param name="Setting">The limit's setting at that time.</param>
 /// <param name="Leased">The number of leased jobs in the shard to which the limit applied, including this one.</param>

@@ -4,7 +4,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Records a <see cref="LogPermit"/> for each limit of each lease. Counts leased jobs itself, not with the model's counters.
+/// Records a <see cref="LogPermit"/> for each limit that applies to each lease. It counts leased jobs independently of the
+/// reference model's counters, so that the check does not rely on them.
 /// </summary>
 internal sealed class PermitRecorder
 {

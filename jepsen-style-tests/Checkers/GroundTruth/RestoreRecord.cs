@@ -3,15 +3,18 @@ namespace RaftQueue.Checkers;
 /// <summary>Observations of a cluster that was restored from a backup and then drained.</summary>
 public sealed record RestoreRecord
 {
-    /// <summary>Describes the backup in findings.</summary>
+    /// <summary>A description of the backup, used in violation messages.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The messages and confirmations that the original cluster had accepted up to the backup's checkpoints.</summary>
+    /// <summary>
+    /// The messages between shards, and their delivery confirmations, that the original cluster had accepted up to the backup's
+    /// checkpoints.
+    /// </summary>
     public IReadOnlyList<ShardExchange> BeforeBackup { get; init; } = [];
 
     /// <summary>
-    /// The messages that were pending in the backup, and whether each took effect after the restore. A message that the receiver
-    /// recognized as a repeat did not.
+    /// The messages between shards that were still unconfirmed in the backup, and whether each took effect after the restore. A
+    /// message has no effect if its receiver recognizes it as a duplicate.
     /// </summary>
     public IReadOnlyList<(ShardExchange Message, bool TookEffect)> Pending { get; init; } = [];
 

@@ -111,23 +111,31 @@ public sealed class RunRecord
     /// </remarks>
     public Func<ShardId, LogIndex, long> LagMs { get; init; } = static (_, _) => 0;
 
-    /// <summary>Clock corrections change the rate of cluster time by at most 10%.</summary>
+    /// <summary>
+    /// The slowest rate at which cluster time advances relative to real time, because clock corrections change its rate by at
+    /// most 10%.
+    /// </summary>
     public const double SlowestTime = 0.9;
 
-    /// <summary>The minimum number of real seconds that a 1 s lease lasts while clocks are being corrected.</summary>
+    /// <summary>
+    /// The minimum number of real seconds that one second of cluster time, and so a 1 s lease, lasts in this run.
+    /// </summary>
     public double SlowestClock { get; init; } = SlowestTime;
 
     public long IdempotencyWindowMs { get; init; } = new ReplicatedSettings().IdempotencyWindowMs;
 
     /// <summary>
-    /// Whether the idempotency key table is so small that the keys of calls that finish work may not be stored.
+    /// Whether this run's idempotency key table is so small that the keys of acks, nacks and other calls that finish work may not
+    /// be stored.
     /// </summary>
     public bool HasFewKeys { get; init; }
 
     /// <summary>The time at which all faults had healed, or null if there was no heal phase.</summary>
     public long? HealedNs { get; init; }
 
-    /// <summary>The time after <see cref="HealedNs"/> within which a call must be acknowledged again.</summary>
+    /// <summary>
+    /// The liveness deadline: the cluster must acknowledge a call within this many nanoseconds after <see cref="HealedNs"/>.
+    /// </summary>
     public long RecoveryNs { get; init; } = long.MaxValue;
 
     /// <summary>The calls on each job, in log order.</summary>
@@ -135,8 +143,8 @@ public sealed class RunRecord
 
     /// <summary>Returns the purges, redrives or queue deletions that may have affected a job.</summary>
     /// <remarks>
-    /// These are the calls on the job's queue that were neither rejected nor accepted before the job was created. For a job that
-    /// no call created (a dead letter or a scheduled job), calls on any queue count.
+    /// These are the calls on the job's queue whose outcome is unknown or that were accepted after the job was created. For a job
+    /// that no call created (a dead letter or a scheduled job), calls on any queue count.
     /// </remarks>
     public IEnumerable<Operation> QueueOperationsAffecting(OperationKind kind, JobId job) =>
         EnqueuesByJob[job.Key()].FirstOrDefault(pair => pair.Requested.Created).Call is { } creator
@@ -144,8 +152,9 @@ public sealed class RunRecord
             : _byQueue.Value.Where(queue => queue.Key.Kind == kind).SelectMany(queue => queue);
 
     /// <summary>
-    /// Returns the bulk changes that may have applied an action to a job: those on its queue or on all queues that were neither
-    /// rejected nor accepted before the job was created.
+    /// Returns the bulk changes that may have applied an action to a job: those on all queues, and those on the job's queue whose
+    /// outcome is unknown or that were accepted after the job was created. Returns none if the log shows that no such change
+    /// selected the job.
     /// </summary>
     public IEnumerable<Operation> BulkChangesAffecting(BulkAction action, JobId job)
     {
@@ -201,8 +210,8 @@ public sealed class RunRecord
             .SelectMany(pair => pair.Requested.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
 
     /// <summary>
-    /// A dependency may be in another shard, whose indexes are not comparable with the job's, so any retry of the dependency
-    /// counts.
+    /// Returns whether the job may have been revived because one of its dependencies was retried. Any retry counts, whenever it
+    /// happened, because a dependency may be in another shard whose log indexes are not comparable with the job's.
     /// </summary>
     private bool MayFollowRetriedDependency(JobId job)
     {
@@ -252,7 +261,8 @@ public sealed class RunRecord
         );
 
     /// <summary>
-    /// Whether the log shows a replacement that is not the call <paramref name="except"/>. Null if the log is not known.
+    /// Returns whether the log shows that the job was replaced under its unique key between two indexes, other than by the call
+    /// <paramref name="except"/>. Returns null if the log is not known.
     /// </summary>
     private bool? WasReplacedByFollowUp(JobId job, LogIndex from, LogIndex through, Operation? except) =>
         Truth?.Shards[job.Shard.Value].ReplacementsOf(job).Count(index => index >= from.Value && index <= through.Value)
@@ -270,15 +280,19 @@ public sealed class RunRecord
             && (!EnqueuesByJob[job].Any() || EnqueuesByJob[job].Any(pair => pair.Requested.UniqueKey == followUp.Job.Key))
         );
 
-    /// <summary>The grants returned to clients, by job, in log order, excluding replays.</summary>
+    /// <summary>
+    /// The leases returned to clients, by job, in log order, excluding idempotent replays of an earlier response.
+    /// </summary>
     public ILookup<JobId, (Operation Call, Grant Grant)> GrantsByJob => _grantsByJob.Value;
 
-    /// <summary>The accepted enqueues whose response names each job, in log order.</summary>
+    /// <summary>
+    /// For each job, the accepted enqueue calls whose response contained its id, as a new job or as a duplicate, in log order.
+    /// </summary>
     public ILookup<JobId, (Operation Call, RequestedJob Requested)> EnqueuesByJob => _enqueuesByJob.Value;
 
     /// <summary>
-    /// Returns whether the log has another lease of the job between two grants, one that no client received. The end of that
-    /// lease then determines when the later grant is allowed.
+    /// Returns whether the log contains a lease of the job between two grants that clients received. If so, the earliest time of
+    /// the later grant depends on that unreported lease instead of on the earlier grant.
     /// </summary>
     public bool WasLeasedBetween(JobId job, Grant earlier, Grant later) =>
         Truth?.GrantsByJob[job.Key()].Any(other => other.Fence > earlier.Fence && other.Fence < later.Fence) == true;

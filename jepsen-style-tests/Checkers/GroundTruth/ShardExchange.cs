@@ -13,7 +13,8 @@ namespace RaftQueue.Checkers;
 public readonly record struct ShardExchange(CommandType Type, ShardId Sender, ulong Number)
 {
     /// <summary>
-    /// Reads a command of a shard's log. Returns null if it is neither a message with a key nor a confirmation.
+    /// Parses a command from a shard's log. Returns null unless it is a message from another shard that has an idempotency key,
+    /// or a delivery confirmation.
     /// </summary>
     public static ShardExchange? Read(ShardId shard, CommandType type, ReadOnlySpan<byte> body)
     {

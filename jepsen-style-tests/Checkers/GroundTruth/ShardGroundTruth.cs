@@ -51,16 +51,18 @@ public sealed class ShardGroundTruth
 
     public ShardId Shard { get; }
 
-    /// <summary>The index of the last entry.</summary>
     public LogIndex LastIndex => new(_entries.Count);
 
     /// <summary>The real store's hash after the last entry.</summary>
     public ulong StateHash { get; private set; }
 
-    /// <summary>The hash of all pages of the real store at each requested index.</summary>
+    /// <summary>The root hash over all of the real store's pages, at each log index for which an audit was requested.</summary>
     public IReadOnlyDictionary<long, ulong> RootHashes => _rootHashes;
 
-    /// <summary>Each time a job became ready because it was due, in log order, with the cluster time and the lateness.</summary>
+    /// <summary>
+    /// One record for each time that a job became ready because it was due, in log order, with the cluster time and how many ms
+    /// after its due time that was.
+    /// </summary>
     public IReadOnlyList<(LogIndex Index, long StampMs, long LateMs)> Due => _due;
 
     /// <summary>Every lease in the log, in order.</summary>
@@ -78,7 +80,9 @@ public sealed class ShardGroundTruth
     /// <summary>Counts how often more work was due than one entry may process.</summary>
     public ModelBacklog Backlog => _model.Backlog;
 
-    /// <summary>Counts the effects of manual retries, bulk changes, late calls and similar actions.</summary>
+    /// <summary>
+    /// Counts how often the log exercised rare cases, such as manual retries, bulk changes and calls on expired leases.
+    /// </summary>
     public ModelCoverage Coverage => _model.Coverage;
 
     /// <summary>Returns the job in the model's final state, or null if it never existed or was removed.</summary>
@@ -147,8 +151,8 @@ public sealed class ShardGroundTruth
     }
 
     /// <summary>
-    /// Checks that <c>StateFull</c> is justified. Only the store knows the page count in the middle of an entry, so the count
-    /// before or after the entry must be close to the high-water mark.
+    /// Checks that a <c>StateFull</c> rejection was justified. The page count in the middle of an entry cannot be observed, so
+    /// the check only requires the count before or after the entry to be close to the high-water mark.
     /// </summary>
     private void CheckStateFull(JobStore store, long pages, List<ResultCode> codes)
     {
@@ -269,7 +273,7 @@ public sealed class ShardGroundTruth
                     ReportDifference($"{call} received", actual, response);
                 break;
             case OperationEnd.NotApplied when !empty:
-                // A grant to a rejected request is checked by how its lease ended.
+                // A grant to a rejected lease request is not reported here, because DefiniteChecker checks it.
                 if (call.Kind == OperationKind.Lease)
                     break;
                 _truth.ReportDifference($"a call was rejected as not applied but is in the log at {index}: {call}", "P1");

@@ -1,6 +1,9 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>All calls of a run in order, and a hash of all events. Two runs with the same seed have the same hash.</summary>
+/// <summary>
+/// All client calls of a run in order, and a hash of all events. Two runs with the same seed must have the same hash, which
+/// verifies that the simulation is deterministic.
+/// </summary>
 public sealed class History(Func<long> nowMicroseconds, Action<string> report)
 {
     private readonly List<Operation> _operations = [];

@@ -45,7 +45,8 @@ public static class HistoryFile
                 Operation? operation = JsonSerializer.Deserialize<Operation>(text, Options);
                 if (operation is null)
                     throw new JsonException("null");
-                // A rejection that was decided by applying a log entry has a log index.
+                // The file format has one type, "fail", for all rejections. One that has a log index was decided by applying that
+                // entry.
                 if (operation.End == OperationEnd.NotApplied && operation.Index > LogIndex.Zero)
                     operation.End = OperationEnd.Applied;
                 operations.Add(operation);

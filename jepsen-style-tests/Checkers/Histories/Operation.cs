@@ -21,7 +21,10 @@ public sealed class Operation
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public required OperationKind Kind { get; init; }
 
-    /// <summary>Which start of the node's process received the call, counted from 1; 0 if starts are not counted.</summary>
+    /// <summary>
+    /// The number of times that the node's process had been started when it received the call, or 0 if the harness does not count
+    /// starts.
+    /// </summary>
     [JsonIgnore]
     public int Life { get; set; }
 
@@ -36,7 +39,9 @@ public sealed class Operation
     /// <summary>For leases: all requested queues, in order.</summary>
     public IReadOnlyList<string> Queues { get; init; } = [];
 
-    /// <summary>The idempotency key. <c>KeyBody</c> identifies the request body that was sent with it.</summary>
+    /// <summary>
+    /// The call's idempotency key, if any. <c>KeyBody</c> identifies the request body that was sent with the key.
+    /// </summary>
     [JsonPropertyName("key")]
     public string? IdempotencyKey { get; init; }
 
@@ -53,7 +58,6 @@ public sealed class Operation
     /// <summary>For enqueues: the requested jobs.</summary>
     public IReadOnlyList<RequestedJob> Jobs { get; init; } = [];
 
-    /// <summary>For calls on a single job: the job's id.</summary>
     public JobId? Job { get; init; }
 
     /// <summary>
@@ -63,7 +67,9 @@ public sealed class Operation
     [JsonIgnore]
     public IReadOnlyList<Operation> Rows { get; init; } = [];
 
-    /// <summary>For calls on a lease: the lease's fence.</summary>
+    /// <summary>
+    /// For calls that present a lease token: the lease's fence, a number that increases with every grant in the shard.
+    /// </summary>
     public ulong Fence { get; init; }
 
     /// <summary>The lease token in the API's format.</summary>
@@ -139,15 +145,17 @@ public sealed class Operation
     [JsonIgnore]
     public OperationId? Operated { get; set; }
 
-    /// <summary>Whether the call is a stale read of the state that one node had applied.</summary>
+    /// <summary>
+    /// Whether the call is a stale read, which a node serves from its local state without consulting the leader.
+    /// </summary>
     public bool Stale { get; init; }
 
     /// <summary>The worker name in a lease request, which identifies the request that a grant belongs to.</summary>
     public string Worker { get; init; } = "";
 
     /// <summary>
-    /// A unique marker that identifies the command in the log if the request's sequence number is unknown. The client sends it as
-    /// the trace context of an enqueue, or as the text of an ack, nack or extend.
+    /// A unique marker by which the call's command is found in the log if <c>Request</c> is unknown. The client sends it as the
+    /// trace context of an enqueue, or as the text of an ack, nack or extend.
     /// </summary>
     public string? Mark { get; init; }
 
@@ -201,7 +209,7 @@ public sealed class Operation
 
     public bool Replayed { get; set; }
 
-    /// <summary>The status of the lease token.</summary>
+    /// <summary>For calls that present a lease token: whether the server accepted the token, or why it did not.</summary>
     public TokenStatus Status { get; set; }
 
     /// <summary>For extends: the lease's new expiry time.</summary>
@@ -219,7 +227,10 @@ public sealed class Operation
     /// <summary>The complete response in the reference model's text format, or null if there is none.</summary>
     public string? Response { get; set; }
 
-    /// <summary>The origin and sequence number under which the receiving node forwarded the request, if known.</summary>
+    /// <summary>
+    /// The incarnation of the node that received the call and that node's sequence number for it, if known. Together they
+    /// identify the call's command in the log.
+    /// </summary>
     [JsonIgnore]
     public (Incarnation Origin, ulong Number)? Request { get; set; }
 
@@ -253,13 +264,15 @@ public sealed class Operation
     public bool IsFinishing => IsOnLease || Kind == OperationKind.Cancel;
 
     /// <summary>
-    /// Whether the harness observed, when this call was rejected, that calls that finish work had used all the capacity available
-    /// to them on the node.
+    /// For a rejected call: whether acks and other calls that finish work had used up their share of the node's capacity at that
+    /// time, which justifies an overload rejection.
     /// </summary>
     [JsonIgnore]
     public bool FoundNoCapacity { get; set; }
 
-    /// <summary>Whether this is a call on a lease token that took effect, or a repeat of such a call.</summary>
+    /// <summary>
+    /// Whether the call presented a lease token and the server accepted it. This includes idempotent repeats of such a call.
+    /// </summary>
     [JsonIgnore]
     public bool TokenAccepted => IsOnLease && IsOk && Status == TokenStatus.Ok;
 

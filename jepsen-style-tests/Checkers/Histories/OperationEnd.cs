@@ -6,7 +6,7 @@ public enum OperationEnd
     /// <summary>There was no response, or the response was "unknown". The call may take effect at any time.</summary>
     Info,
 
-    /// <summary>The call was applied from the log. The operation's code holds the result.</summary>
+    /// <summary>The call was committed and applied, although its result, <c>Operation.Code</c>, may be a rejection.</summary>
     Applied,
 
     /// <summary>The call definitely had no effect and never will.</summary>

@@ -5,10 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P16: an operation processes jobs in enqueue order, and moved jobs arrive in that order in any shard. How long an operation
-/// takes
-/// does not depend on the size of other operations. After a bulk cancel is accepted, no client gets a new lease of a job that
-/// matched, unless the job was retried since. Needs the log, which shows when an operation was accepted and what matched then.
+/// Checks P16: a bulk operation (purge, redrive or bulk change) processes jobs in enqueue order, and moved jobs arrive in that
+/// order in any shard. How long an operation takes does not depend on the size of other operations. After a bulk cancel is
+/// accepted, no client gets a new lease of a job that matched, unless the job was retried since. Needs the log, which shows when
+/// an operation was accepted and what matched then.
 /// </summary>
 public static class BulkChecker
 {
@@ -44,7 +44,7 @@ public static class BulkChecker
         ArgumentNullException.ThrowIfNull(operations);
         foreach (ModelOperation operation in operations)
         {
-            // No client can see the jobs of a deleted queue.
+            // The order in which a queue deletion removes jobs is not checked, because no client can observe it.
             List<ulong> order =
                 operation.Type == CommandType.DeleteQueue ? [] : operation.Processed.ConvertAll(step => step.Sequence);
             Require.That(
@@ -52,7 +52,8 @@ public static class BulkChecker
                 $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}"
             );
 
-            // Every entry gives a turn to at least one operation, and a turn finds or processes at least one job or ends a queue.
+            // Upper bound on the duration: every log entry advances at least one operation by a turn, and each turn finds a job,
+            // processes a job or finishes scanning a queue.
             long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
             long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
             Require.That(

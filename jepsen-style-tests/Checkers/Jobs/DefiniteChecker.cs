@@ -8,10 +8,10 @@ namespace RaftQueue.Checkers;
 /// </summary>
 /// <remarks>
 /// These rules apply to a grant that was never reported to a client: <list type="bullet"> <item>No client uses it.</item> <item>A
-/// request that was rejected as not applied has no such grant, at any index.</item> <item>The log up to a response's index does
-/// not contradict the response: it may be empty, or list other leases, only if nothing was granted earlier. A copy of the request
-/// that a later leader accepted, or that follows it in the same entry, may be granted after the response. That is not allowed for
-/// a keyed request that has received jobs, because nothing would revoke that grant.</item> <item>The requesting node revokes it.
+/// request that was rejected as not applied has no such grant, at any index.</item> <item>A response may be empty, or list other
+/// leases, only if the log granted nothing to the request before the response's index. A duplicate of the request that a later
+/// leader accepted, or that follows it in the same entry, may be granted after the response, unless the request has an
+/// idempotency key and has received jobs, because nothing would revoke that grant.</item> <item>The requesting node revokes it.
 /// This is the only rule that faults may break: a node that crashes, or finds no leader in time, lets the lease expire, and the
 /// log does not show why. With an idempotency key, the lease is kept for a retry.</item> </list> A request that spans shards is
 /// really several requests, of which one produced the response, so only the first and last rules apply to it.
@@ -65,8 +65,8 @@ public static class DefiniteChecker
     }
 
     /// <summary>
-    /// A node resends its request after a broken connection. Both copies may then be in one entry, and the response belongs to
-    /// the first.
+    /// Returns whether the grant went to a duplicate of the request in the same log entry. A node resends a request after a
+    /// broken connection, and if both copies land in one entry, the client receives only the first copy's leases.
     /// </summary>
     private static bool IsSecondCopyInEntry(LogGrant grant, Operation call) =>
         grant.Index == call.Index && call.Grants.Count > 0 && call.Grants.All(reported => reported.Fence < grant.Fence);

@@ -70,7 +70,8 @@ public static class DependencyChecker
     }
 
     /// <summary>
-    /// A copy has a new id and no dependencies, so it is recognized by its payload, which is unique to one request.
+    /// Checks that no job escapes its dependencies by being moved or dead-lettered. The resulting copy has a new id and no
+    /// dependencies, so it is recognized by its payload, which is unique to one request.
     /// </summary>
     private static void CheckCopies(RunRecord record, ILookup<JobId, Edge> edges)
     {
@@ -137,7 +138,10 @@ public static class DependencyChecker
         );
     }
 
-    /// <summary>If the log is known, a request without a response that is not in the log had no effect.</summary>
+    /// <summary>
+    /// Returns whether it is unknown if the call took effect. This is never the case if the log is known, because a call that is
+    /// missing from the log had no effect.
+    /// </summary>
     private static bool IsUnknown(RunRecord record, Operation call) => record.Truth is null && call.IsOpen;
 
     private static IEnumerable<RequestedJob> UnknownEnqueues(RunRecord record) =>

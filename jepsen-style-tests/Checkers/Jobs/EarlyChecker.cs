@@ -177,7 +177,8 @@ public static class EarlyChecker
     }
 
     /// <summary>
-    /// Returns the first grant after the call if it must respect the due time that the call set; otherwise null.
+    /// Returns the job's first grant after the call, or null if there is none or if something in between may have changed the due
+    /// time that the call set.
     /// </summary>
     private static (Operation Call, Grant Grant)? Next(
         RunRecord record,
@@ -189,7 +190,8 @@ public static class EarlyChecker
         int next = FirstAfter(grants, call.Index);
         if (next == grants.Count)
             return null;
-        // The job was pulled ahead in the same entry that set its due time, so the next grant belongs to another attempt.
+        // A lease request with pullAheadMs got the job in the same entry that set its due time, so the next grant belongs to
+        // another attempt.
         if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index))
             return null;
         (Operation lease, Grant grant) = grants[next];
@@ -219,8 +221,8 @@ public static class EarlyChecker
         call.Kind == OperationKind.Nack ? 0 : lease.PullAheadMs;
 
     /// <summary>
-    /// Returns whether the job was granted in between to a request that may pull jobs ahead and that received no response. The
-    /// end of that lease then determines the next due time.
+    /// Returns whether, between the call and the grant, the log granted the job to a lease request that got no response and may
+    /// have used <c>pullAheadMs</c>. If so, the end of that lease determines the next due time instead of the call.
     /// </summary>
     private static bool WasGrantedBetween(RunRecord record, JobId job, Operation call, Grant grant) =>
         record

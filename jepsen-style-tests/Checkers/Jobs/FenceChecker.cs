@@ -4,12 +4,12 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P2: leases of a job are mutually exclusive and fenced. O(n log n).</summary>
+/// <summary>Checks P2: leases of a job are mutually exclusive and fenced. O(n log n).</summary>
 /// <remarks>
 /// Fences increase strictly along the log. A job is granted only when it is ready, or early to a request with <c>pullAheadMs</c>;
 /// a retry is never granted early. No call with fence k takes effect after a grant with a higher fence, or after the job was
-/// manually retried or replaced, except for repeats of the call that ended the lease. Unless a call ended the lease, the next
-/// grant comes no earlier, on the harness clock, than 0.9 times the lease duration (as last extended) and the shortest backoff.
+/// manually retried or replaced, except for repeats of the call that ended the lease. If a lease expires, at least 0.9 times the
+/// sum of its duration (as last extended) and the shortest backoff must pass on the harness clock before the next grant.
 /// </remarks>
 public static class FenceChecker
 {

@@ -11,7 +11,7 @@ namespace RaftQueue.Checkers;
 /// </summary>
 public static class FollowUpChecker
 {
-    /// <summary>Checks the run and returns the number of messages that were accepted.</summary>
+    /// <summary>Checks the run and returns the number of messages between shards that their target shards accepted.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);

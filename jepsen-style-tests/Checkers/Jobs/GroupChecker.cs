@@ -100,8 +100,8 @@ public static class GroupChecker
     }
 
     /// <summary>
-    /// Returns whether the job failed and stayed unfinished between the two leases. A new due time does not release its slot in
-    /// the group.
+    /// Returns whether the second lease is the next attempt after the first, so that the job stayed unfinished and kept its slot
+    /// in the group in between, even if it was given a new due time.
     /// </summary>
     private static bool IsNextAttempt(
         RunRecord record,

@@ -79,7 +79,8 @@ public static class IdempotencyChecker
                 first = call;
             if (first is null || fresh || mayReplayOpen)
                 continue;
-            // After the window, the replayed outcome is that of a copy of the original request that its node resent.
+            // The key had expired, so the call may be replaying a later outcome: that of a delayed duplicate of the original
+            // request, resent by its node.
             if (HasKeyExpired(record, shard, first, call))
                 continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
@@ -121,7 +122,8 @@ public static class IdempotencyChecker
     /// </summary>
     private static bool HasKeyExpired(RunRecord record, ShardId shard, Operation first, Operation call)
     {
-        // repeating such a call changes nothing, with or without a key
+        // A small key table may not store the keys of calls that finish work, because repeating such a call is harmless even
+        // without a key.
         if (first.IsFinishing && record.HasFewKeys)
             return true;
         if (first.Kind == OperationKind.Lease)

@@ -13,7 +13,6 @@ public static class LimitChecker
             Check(shard.Permits);
     }
 
-    /// <summary>Checks the permits of one shard, in log order.</summary>
     public static void Check(IEnumerable<LogPermit> permits)
     {
         foreach (IGrouping<string, LogPermit> limit in permits.GroupBy(permit => permit.Name))

@@ -27,7 +27,9 @@ public static class ListingChecker
             Check([.. listing.OrderBy(page => page.InvokedNs)], created);
     }
 
-    /// <summary>Returns, for each job, the invocation time of the last call that found it.</summary>
+    /// <summary>
+    /// Returns, for each job, the invocation time of the last call that found it. Jobs in the final state get long.MaxValue.
+    /// </summary>
     private static Dictionary<JobId, long> LastSeen(RunRecord record)
     {
         var seen = new Dictionary<JobId, long>();

@@ -18,7 +18,8 @@ public static class LossChecker
                 operation
                     .Jobs.Select(job => (job.Payload, operation))
                     .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
-                    // moved jobs no longer belong to a schedule
+                    // A schedule's payload counts as requested, because a moved job keeps the payload but no longer names its
+                    // schedule.
                     .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
                     .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation)))
             )
@@ -51,7 +52,8 @@ public static class LossChecker
                     continue;
                 if (!jobs.TryGetValue(id.Key(), out JobSnapshot? job))
                 {
-                    // No client could have read a job whose id appears only in the log. P10 checks that the states match the log.
+                    // The job's id is known only from the log, so the harness could not read the job at the end. P10 checks that
+                    // the nodes' states match the log.
                     if (enqueue.FoundInLog)
                         continue;
                     Require.That(MayHaveBeenRemoved(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
@@ -108,8 +110,8 @@ public static class LossChecker
 
     /// <summary>
     /// Returns whether the job may legitimately be gone, because finished jobs are retained for a limited time and purged jobs
-    /// not at all. If the log is known, it decides. Otherwise the job may be gone if a call may have finished, purged or moved
-    /// it, or if it may have died and moved to another queue.
+    /// not at all. If the log is known, the reference model decides. Otherwise the job may be gone if a call may have finished,
+    /// purged or moved it, or if it may have died and moved to another queue.
     /// </summary>
     private static bool MayHaveBeenRemoved(RunRecord record, JobId id, RequestedJob asked)
     {

@@ -59,7 +59,7 @@ public static class MonotoneChecker
                     && was is { State: JobState.Dead, Attempts: [.., { Outcome: AttemptOutcome.Expired }] }
                     && now.State == JobState.Succeeded
                     && MayBeAcked(record, before, read);
-                // to a dead letter queue in another shard
+                // A dead job becomes cancelled once it has been moved to a dead letter queue in another shard.
                 bool isMoved = was.State == JobState.Dead && now is { State: JobState.Cancelled, MovedTo: not null };
                 Require.That(
                     !stays || now.State == was.State || isLate || isMoved,

@@ -35,8 +35,8 @@ public static class UniqueChecker
         foreach (var key in keyed.GroupBy(pair => (pair.Call.Queue, pair.Requested.UniqueKey!)))
         {
             Operation? openLease = openLeases[key.Key.Queue].FirstOrDefault();
-            // A client without a response may have given up long before the entry was applied, so it is unknown since when its
-            // job has held the key.
+            // Skip enqueues that are known only from the log. Their clients may have timed out long before the entry was applied,
+            // so the time at which the job acquired the key is unknown.
             CheckDisjoint([
                 .. key.Where(pair => pair.Requested.Created && !pair.Call.FoundInLog)
                     .Select(pair =>
@@ -68,7 +68,8 @@ public static class UniqueChecker
         settings.Where(put => put.InvokedNs < call.ReturnedNs && (put.IsOk || put.IsOpen)).Min(put => put.ExpireAfterMs);
 
     /// <summary>
-    /// Returns the interval in which the job definitely holds its key, because nothing that may release the key has started.
+    /// Returns the interval on the harness clock during which the job definitely holds its unique key: from the return of its
+    /// enqueue until the earliest event that may release the key.
     /// </summary>
     private static (long FromNs, double ToNs, Operation Call) HoldInterval(
         RunRecord record,
@@ -190,8 +191,9 @@ public static class UniqueChecker
     }
 
     /// <summary>
-    /// Returns whether the key's holder may have been created without a visible key: by an enqueue with an unknown outcome, an
-    /// enqueue whose key the queue derived from the payload, a follow-up or a move.
+    /// Returns whether the holder of a unique key may be a job that the history does not associate with this key: one created by
+    /// an enqueue with an unknown outcome, by an enqueue whose key the queue derived from the payload, by a follow-up or by a
+    /// move.
     /// </summary>
     private static bool MayHaveUnknownHolder(RunRecord record, Operation call, RequestedJob asked) =>
         record.History.Operations.Any(other =>

@@ -7,7 +7,6 @@ namespace RaftQueue.Checkers;
 /// </summary>
 public static class CapacityChecker
 {
-    /// <summary>Checks the number of client requests in flight on a node.</summary>
     public static void Requests(NodeId node, int inFlight, int capacity) =>
         Require.That(inFlight <= capacity, $"P11: node {node} has {inFlight} requests in flight, but its capacity is {capacity}");
 
@@ -25,7 +24,6 @@ public static class CapacityChecker
             $"P11: shard {shard} of node {node} has {pages} pages, but new work must be rejected above {highWater}"
         );
 
-    /// <summary>Checks the number of stored idempotency keys.</summary>
     public static void Keys(NodeId node, ShardId shard, long keys, long limit) =>
         Require.That(
             keys <= limit,

@@ -15,8 +15,8 @@ public static class FinishingChecker
     private const string DiskFull = "DiskFull";
 
     /// <summary>
-    /// A leader reports overload if it cannot propose a call for 3 s on its own clock. A rejection for lack of capacity is
-    /// immediate.
+    /// A call that was rejected as overloaded after at least this long is assumed to have stalled on a slow disk. A leader gives
+    /// up after 3 s on its own clock, whereas a rejection for lack of capacity is immediate.
     /// </summary>
     private const long StalledNs = 2_500_000_000;
 

@@ -17,12 +17,15 @@ public static class LateChecker
     private const long RoundingMs = 1;
 
     /// <summary>
-    /// The time for an election, the first entry of the term, and the new leader's wait for a clock reading that it has not
-    /// received yet.
+    /// The time allowed for a leadership transfer: an election, the first entry of the term, and the new leader's wait for a
+    /// clock reading from a peer.
     /// </summary>
     private const long HandOverMs = (3 * RoundMs) + 20;
 
-    /// <summary>The maximum lateness of a job in ms, provided that no entry left due work for the next entry.</summary>
+    /// <summary>
+    /// The maximum time in ms by which a job may become ready after its due time, provided that no log entry had more due work
+    /// than it could process.
+    /// </summary>
     public const long MaxLatenessMs = TickMs + RoundMs + RoundingMs + HandOverMs;
 
     /// <summary>Checks the lateness of a shard's jobs that became due after all faults had healed.</summary>

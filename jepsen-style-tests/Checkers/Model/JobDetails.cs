@@ -2,7 +2,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>All fields of a job view in simple types. The slot is omitted because the model cannot know it.</summary>
+/// <summary>
+/// All fields of a job as simple values, so that the real store's jobs can be compared with the reference model's. The storage
+/// slot is omitted because the model cannot know it.
+/// </summary>
 public sealed record JobDetails
 {
     public ulong Sequence { get; init; }
@@ -37,7 +40,6 @@ public sealed record JobDetails
     public string? MovedTo { get; init; }
     public string? Group { get; init; }
 
-    /// <summary>The names of the job's limits.</summary>
     public string Limits { get; init; } = "";
 
     /// <summary>The first limit that prevents the job from starting.</summary>
@@ -46,6 +48,6 @@ public sealed record JobDetails
     /// <summary>The job's dependencies, in the order given.</summary>
     public string Dependencies { get; init; } = "";
 
-    /// <summary>The first jobs that depend on this job.</summary>
+    /// <summary>The jobs that depend on this job. Only the first ones are listed if there are many.</summary>
     public string Dependents { get; init; } = "";
 }

@@ -3,8 +3,9 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// The effects of bulk operations on jobs. The model selects all of an operation's jobs when the operation is accepted. The store
-/// reports which jobs each entry processed (<see cref="End"/>), and <see cref="BulkChecker"/> checks the order and the pace.
+/// The reference model's bulk operations. The model selects all of an operation's jobs when the operation is accepted. It then
+/// follows the real store, which reports the jobs that each entry processed (see <see cref="End"/>). <see cref="BulkChecker"/>
+/// checks the order and the pace.
 /// </summary>
 public sealed partial class JobModel
 {
@@ -32,7 +33,7 @@ public sealed partial class JobModel
         && operation.Filter.MatchesSummary(job, state)
         && operation.Filter.MatchesDetails(job);
 
-    /// <summary>Applies the operation to a job that the store has reached.</summary>
+    /// <summary>Applies the operation to a job that the real store reports having processed in this entry.</summary>
     private void Process(ModelOperation operation, ModelJob job)
     {
         operation.Processed.Add((job.Sequence, Index));
@@ -53,7 +54,10 @@ public sealed partial class JobModel
         TrimAfterFinish();
     }
 
-    /// <summary>Returns the oldest purge or cancel that has yet to process the job.</summary>
+    /// <summary>
+    /// Returns the oldest running purge or bulk cancel that has selected the job but not processed it yet, or null. Such an
+    /// operation is said to claim the job.
+    /// </summary>
     private ModelOperation? ClaimOn(ModelJob job) =>
         job.IsRemoved
             ? null
@@ -64,8 +68,8 @@ public sealed partial class JobModel
     private bool IsClaimed(ModelJob job) => job.Queue.IsDeleted || ClaimOn(job) is not null;
 
     /// <summary>
-    /// Applies pending purges and cancels, which take effect before anything else happens to their jobs. Returns false if the job
-    /// no longer exists.
+    /// Applies the purges and bulk cancels that have selected the job but not processed it yet, because they must take effect
+    /// before anything else happens to the job. Returns false if the job no longer exists.
     /// </summary>
     private bool SettleClaims(ModelJob job)
     {

@@ -2,7 +2,6 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Updates to existing jobs.</summary>
 public sealed partial class JobModel
 {
     /// <summary>Updates fields of a job.</summary>

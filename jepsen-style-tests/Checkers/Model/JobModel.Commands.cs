@@ -2,7 +2,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Commands that do not present a lease token.</summary>
+/// <summary>
+/// The reference model's commands that need no lease token: enqueue, lease, cancel and queue settings, with their idempotency
+/// keys.
+/// </summary>
 public sealed partial class JobModel
 {
     public string Enqueue(string name, bool single, IReadOnlyList<PlainJob> specs, (Int128 Key, Int128 Body)? key)
@@ -147,8 +150,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether the job must not be granted because it has expired or a purge or cancel has yet to process it. The job
-    /// dies or is removed now if the request may still process overdue work.
+    /// Returns whether the job must not be granted because it has expired or a purge or bulk cancel has selected it. If
+    /// <paramref name="overdueBudget"/> allows, the expiry or operation is applied now. Otherwise <paramref name="mayContinue"/>
+    /// is false, and the request must stop searching this queue.
     /// </summary>
     private bool IsExpiredOrClaimed(ModelJob job, ref int overdueBudget, out bool mayContinue)
     {
@@ -424,7 +428,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// The oldest key, which a full key table evicts once it is more than five minutes old; null if it is not yet that old.
+    /// The idempotency key that a full key table evicts next: the oldest one, provided that it is more than five minutes old.
+    /// Otherwise null.
     /// </summary>
     private Int128? OldestKey
     {

@@ -52,8 +52,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Moves a job that died to its dead letter queue. The job stays if it is part of a flow, if that queue is full, or if it has
-    /// died there before.
+    /// Moves a job that died to its dead letter queue. The job is not moved if it has dependencies or dependents, if that queue
+    /// is full, or if the job has died in that queue before.
     /// </summary>
     private void MoveDead(ModelJob job)
     {

@@ -2,7 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Pauses delivery between shards while a backup takes its consistent cut.</summary>
+/// <summary>
+/// The pause of message delivery between shards, which lets a backup capture a consistent state across all shards.
+/// </summary>
 public sealed partial class JobModel
 {
     private (ulong Holder, long UntilMs) _deliveryPause;

@@ -7,16 +7,18 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>How jobs are linked to their dependencies, within the shard and across shards (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
-    /// <summary>The dependencies, keyed by <see cref="ModelDependency.Number"/>.</summary>
     private readonly Dictionary<ulong, ModelDependency> _dependencies = [];
 
     /// <summary>The jobs that the current enqueue has created or found so far.</summary>
     private readonly List<ModelJob> _earlier = [];
 
-    /// <summary>The positions of the current enqueue's jobs that later ones depend on.</summary>
+    /// <summary>The positions, within the current enqueue batch, of the jobs that later jobs in the batch depend on.</summary>
     private HashSet<int> _referenced = [];
 
-    /// <summary>Holds jobs on which a job that is about to be enqueued in another shard depends.</summary>
+    /// <summary>
+    /// Retains the outcomes of these jobs for <c>DependencyHoldMs</c>, because another shard is about to enqueue a job that
+    /// depends on them.
+    /// </summary>
     public string HoldDependencies(IReadOnlyList<ulong> sequences)
     {
         ArgumentNullException.ThrowIfNull(sequences);
@@ -88,8 +90,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns, for each job, its first dependency in this shard that does not exist. The dependencies of a duplicate are
-    /// ignored.
+    /// Returns an error row for each job in the batch that depends on a nonexistent job of this shard. Jobs that are duplicates
+    /// under their unique key are ignored.
     /// </summary>
     private List<string> Missing(ModelQueue? queue, IReadOnlyList<PlainJob> specs)
     {
@@ -133,7 +135,8 @@ public sealed partial class JobModel
         ];
 
     /// <summary>
-    /// Returns the dependencies that a replacement adds to the holder of a key, or null if the holder cannot accept them.
+    /// Returns the dependencies that replacing the holder of a unique key would add to that job, or null if they cannot be added,
+    /// for example because it has already run or they could form a cycle.
     /// </summary>
     private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
     {
@@ -148,7 +151,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Adds dependencies to a job. Returns the state in which it must end because one has already failed, if any.
+    /// Adds dependencies to a job. If one of them has already failed, returns the state in which the job must end; otherwise
+    /// null.
     /// </summary>
     private JobState? Depend(ModelJob job, List<JobId> ids, bool runsAfterFailure)
     {

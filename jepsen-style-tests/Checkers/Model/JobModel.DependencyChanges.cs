@@ -6,7 +6,9 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>How the completion, retry or loss of a job affects its dependents (docs/guides/workflows.md).</summary>
 public sealed partial class JobModel
 {
-    /// <summary>Distinguishes the end of a hold from a notification in the calendar.</summary>
+    /// <summary>
+    /// Marks a <c>NotifyDependents</c> timer that ends the retention of a dependency's outcome instead of notifying a dependent.
+    /// </summary>
     private const int HoldEnds = 1;
 
     private void DependencyFinished(ModelJob job, JobState state)
@@ -20,7 +22,10 @@ public sealed partial class JobModel
         Change(dependency, status, state == JobState.Cancelled, job.Result);
     }
 
-    /// <summary>A recorded success is final for existing dependents. Only later dependents wait for the new run.</summary>
+    /// <summary>
+    /// Updates the dependents of a job that was retried. If the job had succeeded, that outcome is final for its existing
+    /// dependents, and only later dependents wait for the new run.
+    /// </summary>
     private void DependencyRetried(ModelJob job)
     {
         if (job.AsDependency is not { } dependency)
@@ -61,7 +66,10 @@ public sealed partial class JobModel
         dependency.LastNotified = (false, 0, 0);
     }
 
-    /// <summary>Ends a hold, or notifies the next subscriber of a dependency's status.</summary>
+    /// <summary>
+    /// Handles a dependency's timer: either stops retaining the dependency's outcome, or notifies the next dependent job or
+    /// subscribed shard of its status.
+    /// </summary>
     private void NotifyNext((long Time, int Kind, ulong Sequence, Int128 Key) due)
     {
         ModelDependency dependency = _dependencies[due.Sequence];
@@ -131,7 +139,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Records the status of a dependency on a job. Returns the state in which the job must end if it is blocked, or null.
+    /// Records a dependency's current status on a dependent job. Returns the state in which a blocked job must end if the
+    /// dependency has failed or is lost; otherwise null.
     /// </summary>
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {

@@ -5,24 +5,23 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Follow-up jobs. They are enqueued atomically with the call, if and only if the call takes effect, and only once however often
-/// it is repeated.
+/// Follow-up jobs, which a worker attaches to an ack, nack or reschedule. They are enqueued atomically with the call, if and only
+/// if the call takes effect, and only once however often it is repeated.
 /// </summary>
 /// <remarks>
-/// If a follow-up would be rejected as an enqueue, the whole item is invalid and the lease remains. A full queue does not reject
-/// follow-ups.
+/// If a follow-up would be rejected as an enqueue, the call on that lease is rejected as invalid and the lease remains. A full
+/// queue does not reject follow-ups.
 /// </remarks>
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelMessage> _undelivered = [];
 
-    /// <summary>The messages sent to other shards.</summary>
     public List<ModelMessage> Sent { get; } = [];
 
     /// <summary>The keys of the messages received from other shards, with their arrival times.</summary>
     public List<(Int128 Key, long At)> Received { get; } = [];
 
-    /// <summary>Enqueues the follow-ups of a job in another shard.</summary>
+    /// <summary>Enqueues the follow-up jobs that another shard has sent to this one.</summary>
     public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
@@ -66,7 +65,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Holds the dependencies of follow-ups, so that they count as having dependents before the preceding job ends.
+    /// Retains the outcomes of the jobs that the follow-ups depend on. Those jobs must count as having dependents before the
+    /// leased job ends, which happens before its follow-ups are enqueued.
     /// </summary>
     private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
     {

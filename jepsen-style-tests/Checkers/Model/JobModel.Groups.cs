@@ -3,12 +3,15 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Groups. The jobs of a group run one at a time (or up to the queue's <c>groupConcurrency</c>) in the order in which they became
-/// due. No later job starts until the head is finished, even during its backoff.
+/// Job groups. The jobs of a group run one at a time (or up to the queue's <c>groupConcurrency</c>) in the order in which they
+/// became due. A job keeps its slot in the group until it is finished, even during its retry backoff.
 /// </summary>
 public sealed partial class JobModel
 {
-    /// <summary>The maximum number of jobs in busy groups or under exhausted limits that a pull-ahead request skips.</summary>
+    /// <summary>
+    /// The maximum number of scheduled jobs that a lease request with <c>pullAheadMs</c> skips because their group is busy or a
+    /// limit is exhausted.
+    /// </summary>
     private const int MaxSkippedAhead = 100;
 
     /// <summary>
@@ -16,7 +19,10 @@ public sealed partial class JobModel
     /// </summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
-    /// <summary>Returns whether the job's group allows it to start.</summary>
+    /// <summary>
+    /// Returns whether the job may start as far as its group is concerned: it has no group, already has a slot, or a slot is free
+    /// and no other job is waiting for one.
+    /// </summary>
     private bool MayStart(ModelJob job) =>
         job.Group is not { } group
         || job.HasGroupSlot

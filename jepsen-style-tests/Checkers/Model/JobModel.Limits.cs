@@ -43,7 +43,9 @@ public sealed partial class JobModel
         return created > limit ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
-    /// <summary>Applies a changed rate limit. Earlier starts still count against the new rate.</summary>
+    /// <summary>
+    /// Applies a change of the queue's rate limit. Jobs that started before the change still count against the new rate.
+    /// </summary>
     private void ChangeRate(ModelQueue queue)
     {
         ModelMap? set = queue.Settings.Rate;

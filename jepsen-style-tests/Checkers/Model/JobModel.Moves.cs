@@ -3,13 +3,14 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Moves of jobs that are not leased. A moved job is a new job (new id, attempt 0, <c>origin</c> set), and the old job is
-/// cancelled with <c>movedTo</c> set.
+/// Moving jobs that are not leased to another queue. A moved job is a new job (new id, attempt 0, <c>origin</c> set), and the old
+/// job is cancelled with <c>movedTo</c> set.
 /// </summary>
 public sealed partial class JobModel
 {
     /// <summary>
-    /// Enqueues a job that was moved from another shard, unless its message arrived before that of its predecessor.
+    /// Enqueues a job that was moved from another shard. To preserve the order of moved jobs, the message is rejected if the one
+    /// before it, <paramref name="predecessor"/>, has not arrived yet.
     /// </summary>
     public string ReceiveMoved(ModelMove move, (Int128 Key, Int128 Body)? key, Int128? predecessor)
     {

@@ -9,14 +9,14 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     /// <summary>
-    /// Maps a set of limits to the store's id for its wait list. The id affects only the order in which a purge proceeds.
+    /// Maps a set of limit names to the real store's id for the list of ready jobs that wait under those limits. The id affects
+    /// only the order in which a purge proceeds.
     /// </summary>
     public Func<IReadOnlyList<string>, long> WaitListNumber { get; set; } = static _ => 1;
 
     /// <summary>Raised when a late extend restores a worker's lease.</summary>
     public event Action<ModelJob>? Resumed;
 
-    /// <summary>The settings and current usage of the named limits.</summary>
     public ModelLimits Limits { get; } = new();
 
     /// <summary>Sets or removes a named limit.</summary>
@@ -37,7 +37,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns the queue as a read shows it. Jobs that a limit holds back count in <c>oldestReadyAgeMs</c>, and <c>heldBy</c>
+    /// Formats the queue as a read returns it. Jobs that a limit holds back count in <c>oldestReadyAgeMs</c>, and <c>heldBy</c>
     /// names up to ten limits.
     /// </summary>
     public string TextOf(ModelQueue queue)
@@ -76,7 +76,9 @@ public sealed partial class JobModel
         job.LimitedEntry = null;
     }
 
-    /// <summary>Returns the ready jobs with limits that all have capacity, in delivery order.</summary>
+    /// <summary>
+    /// Returns, in delivery order, the ready jobs that have named limits and could get a permit from each of them now.
+    /// </summary>
     private IEnumerable<ModelJob> FreeOfLimits(ModelQueue queue) =>
         queue
             .Limited.OrderBy(place => (place.Priority, place.IsNew, place.Turn))

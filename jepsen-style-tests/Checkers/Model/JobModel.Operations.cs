@@ -119,7 +119,8 @@ public sealed partial class JobModel
         ArgumentNullException.ThrowIfNull(steps);
         foreach ((ulong number, ulong sequence) in steps)
         {
-            // A step for a job that is not selected is ignored, so the store's state then differs from the model's.
+            // The model ignores an invalid step, such as one for a job that it did not select. The resulting mismatch with the
+            // real store is reported later.
             if (Operation(number) is not { DoneAt: null } operation)
                 continue;
             if (sequence == 0)
@@ -149,8 +150,8 @@ public sealed partial class JobModel
         && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
     /// <summary>
-    /// Ends an operation. Jobs that the store omitted are processed now, so that the omission shows as a difference from the
-    /// model.
+    /// Ends an operation. Selected jobs that the real store failed to process are processed now, so that the omission is detected
+    /// as a mismatch between the store and the model.
     /// </summary>
     private void EndOperation(ModelOperation operation)
     {
@@ -169,7 +170,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// A cancel prevents earlier retries and redrives from reviving matching jobs for as long as those operations run.
+    /// Returns whether a bulk cancel overrides an earlier bulk retry or redrive that is still running, which then must not revive
+    /// the jobs that the cancel matches.
     /// </summary>
     private static bool Overrules(ModelOperation cancel, ModelOperation retry) =>
         cancel.Action == BulkAction.Cancel

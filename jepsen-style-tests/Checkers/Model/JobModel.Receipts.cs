@@ -3,7 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Receipts, which ensure that a message from another shard takes effect exactly once, however late it is repeated.
+/// Receipts: the stored results of messages from other shards. They ensure that a message takes effect exactly once, however late
+/// it is repeated.
 /// </summary>
 public sealed partial class JobModel
 {

@@ -3,8 +3,9 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Permit reservations, which keep a job that needs several permits from being starved by younger jobs that need fewer. A permit
-/// is reserved only while a worker is polling the job's queue and each of the job's limits can free one.
+/// Permit reservations, which keep a job that needs permits from several limits from being starved by younger jobs that need
+/// fewer. A permit is reserved only while a worker is polling the job's queue and each of the job's limits is able to free a
+/// permit.
 /// </summary>
 public sealed partial class JobModel
 {
@@ -13,8 +14,9 @@ public sealed partial class JobModel
     private const int MaxLinesExamined = 32;
 
     /// <summary>
-    /// Called when a worker polls the queue. The queue's first job that needs several permits claims its limits, unless an
-    /// earlier job has claimed them.
+    /// Called when a worker polls the queue. Selects the queue's first job that needs permits from several limits (the nominee)
+    /// and places a claim on each of those limits, unless an earlier job has one. A claim reserves permits only after a younger
+    /// job has overtaken the nominee.
     /// </summary>
     private void Nominate(ModelQueue queue)
     {
@@ -45,7 +47,10 @@ public sealed partial class JobModel
         Claim(nominee, Now + ClaimMs);
     }
 
-    /// <summary>Called after a job has taken its permits. Claims that the job overtook reserve permits from now on.</summary>
+    /// <summary>
+    /// Called after a job has taken its permits. If it took a limit's last permit ahead of an earlier job that has claimed that
+    /// limit and needs more permits, permits are reserved for the earlier job from now on.
+    /// </summary>
     private void RecordOvertaking(ModelJob job)
     {
         foreach (string name in job.AllLimits)
@@ -61,7 +66,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// A rate is reserved only once the job has all concurrency permits, and those of rates with a longer span.
+    /// Places the job's claim on each of its limits until the given time. A rate permit is reserved only once the job could get
+    /// all its concurrency permits and the permits of all rates with a longer period.
     /// </summary>
     private void Claim(ModelJob job, long untilMs)
     {

@@ -16,8 +16,8 @@ public sealed partial class JobModel
     public IReadOnlyCollection<ModelSchedule> Schedules => _schedules.Values;
 
     /// <summary>
-    /// The results of the store's schedule fires in the current entry, in order, if available. Only the store knows whether it
-    /// had space for another job.
+    /// The real store's result for each job that a schedule tried to enqueue in the current entry, in order, if available. The
+    /// model needs them because only the store knows whether it had space.
     /// </summary>
     public Queue<ResultCode> FireCodes { get; } = [];
 
@@ -98,8 +98,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Sets the timer for the next occurrence once the following one is known, because the missed policy "one" depends on whether
-    /// that one is missed too.
+    /// Sets the timer for the schedule's next occurrence, but only once the occurrence after it is known. The missed-run policy
+    /// "one" needs both, because it skips a missed occurrence if the following one was missed too.
     /// </summary>
     private void UpdateTimer(ModelSchedule schedule)
     {

@@ -26,7 +26,10 @@ public sealed partial class JobModel
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0));
 
-    /// <summary>Returns leases on behalf of the node that requested them. Clients cannot send this command.</summary>
+    /// <summary>
+    /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
+    /// cannot send this command.
+    /// </summary>
     public string Revoke(IReadOnlyList<ModelItem> items) =>
         EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
 
@@ -89,7 +92,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Ends leases with a verb. If the idempotency key is known, returns the original response and changes nothing.
+    /// Ends leases with an ack, nack, release, revoke or reschedule. If the idempotency key is known, returns the original
+    /// response and changes nothing.
     /// </summary>
     private string EndLeases(
         IReadOnlyList<ModelItem> items,
@@ -164,8 +168,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether the token's lease is active. An expired lease is restored if nothing since its expiry rules out a late
-    /// call with this verb.
+    /// Returns whether the token's lease is active. If the lease has expired but its token is still valid for this kind of call,
+    /// the lease is restored first.
     /// </summary>
     private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
     {
@@ -203,7 +207,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Restores an expired lease. The version, the totals and a unique key that the job's death released are not restored.
+    /// Undoes the expiry of a lease because its worker has used the token late. The job's version, the queue's totals, and a
+    /// unique key that was released when the job died are not restored.
     /// </summary>
     private void RestoreLease(ModelJob job)
     {

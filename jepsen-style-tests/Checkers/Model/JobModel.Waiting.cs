@@ -1,6 +1,8 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Queries for lease requests that wait.</summary>
+/// <summary>
+/// Support for checking that a lease request was not left waiting, or given an empty response, while a job was available.
+/// </summary>
 public sealed partial class JobModel
 {
     /// <summary>Returns a job in these queues that a lease request could be granted now, or null if there is none.</summary>

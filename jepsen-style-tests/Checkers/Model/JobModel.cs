@@ -34,7 +34,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private const int PermitAvailable = 13;
     private const int GroupConcurrencyRaised = 14;
 
-    /// <summary>The end reason of a lease that expired instead of being ended by a verb.</summary>
+    /// <summary>The value of <c>EndedBy</c> for a lease that expired instead of being ended by a call such as an ack.</summary>
     private const string Expiry = "expiry";
 
     private readonly Dictionary<string, ModelQueue> _queues = new(StringComparer.Ordinal);
@@ -49,7 +49,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private int _timerBudget;
     private ModelQueue? _finishedIn;
 
-    /// <summary>The replicated settings, as set by the settings command.</summary>
     public ReplicatedSettings Settings { get; private set; } = initial;
 
     /// <summary>All jobs that ever existed, including removed ones.</summary>
@@ -57,16 +56,16 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     public IEnumerable<ModelQueue> Queues => _queues.Values;
 
-    /// <summary>Raised after each grant.</summary>
     public event Action<ModelJob>? Granted;
 
     /// <summary>Raised just before a job is leased, while it is still unchanged.</summary>
     public event Action<ModelJob>? Granting;
 
-    /// <summary>Raised when a job is created or changed.</summary>
     public event Action<ModelJob>? Changed;
 
-    /// <summary>Raised when a lease ends, just before the job changes, with the verb that ended it.</summary>
+    /// <summary>
+    /// Raised when a lease ends, just before the job changes. The string names the cause, such as "ack" or "expiry".
+    /// </summary>
     public event Action<ModelJob, string>? LeaseEnded;
 
     /// <summary>Raised when a job becomes due, at <see cref="Now"/>.</summary>
@@ -82,7 +81,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public bool StateIsFull { get; set; }
 
     /// <summary>
-    /// Whether an earlier copy of the same request was granted jobs. The caller sets this before a lease command.
+    /// Whether the next lease command is a resent duplicate of a request that was already granted jobs. The caller sets this
+    /// before each lease command.
     /// </summary>
     public bool WasGranted { get; set; }
 
@@ -98,7 +98,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     public ModelQueue? Queue(string name) => _queues.GetValueOrDefault(name);
 
-    /// <summary>Returns a job as it was when the last entry finished it, or null for any other job.</summary>
+    /// <summary>
+    /// Returns a snapshot of a job that the last log entry finished, taken when it finished, or null for any other job.
+    /// </summary>
     /// <remarks>
     /// A reader that waits for the job to finish gets this snapshot if the job is removed before the response is sent, by this
     /// entry or by a later one that the node applies in the same batch.
@@ -116,18 +118,20 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private ModelJob? Kept(ulong sequence) => _jobs.TryGetValue(sequence, out ModelJob? job) && !job.IsRemoved ? job : null;
 
-    /// <summary>Returns the job even if it has been removed.</summary>
     public ModelJob? FindIncludingRemoved(ulong sequence) => _jobs.GetValueOrDefault(sequence);
 
     /// <summary>Counts how often more work was due than one entry may process, and how many commands were affected.</summary>
     public ModelBacklog Backlog { get; } = new();
 
-    /// <summary>Counts the effects of manual retries, bulk changes, late calls and similar actions.</summary>
+    /// <summary>
+    /// Counts how often rare cases were exercised, such as manual retries, bulk changes and calls on expired leases.
+    /// </summary>
     public ModelCoverage Coverage { get; } = new();
 
     /// <summary>
-    /// Whether more work is due than this entry may still process. A job that a command accesses is then brought up to date with
-    /// the entry's timestamp. Other jobs stay unchanged, also for readers, until a later entry.
+    /// Whether timers are still due after this entry has used up its limit of <see cref="MaxTimersPerEntry"/>. During such a
+    /// backlog, a job's overdue timers fire when a command accesses the job. Other jobs stay unchanged, also for readers, until a
+    /// later entry.
     /// </summary>
     private bool HasTimerBacklog => _timerBudget == 0 && NextTimerAt <= Now;
 
@@ -187,7 +191,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         }
     }
 
-    /// <summary>Applies new replicated settings.</summary>
     public void Set(ReplicatedSettings settings)
     {
         bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;
@@ -491,8 +494,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         RemoveFromLists(job);
         LeaveGroup(job);
 
-        // The job remains visible only to an enqueue that finds its unique key held for a window, and then without its large
-        // fields.
+        // After removal, the job is visible only as the duplicate that an enqueue returns while the job's uniqueness window
+        // lasts. That response omits these fields.
         job.Payload = job.Result = job.Progress = null;
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
@@ -564,7 +567,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         ModelEffect Effect
     )
     {
-        /// <summary>The number of leases that have not ended.</summary>
+        /// <summary>
+        /// For a lease request: the number of its leases that are still active. The key expires when this reaches 0.
+        /// </summary>
         public int ActiveLeaseCount { get; set; }
     }
 }

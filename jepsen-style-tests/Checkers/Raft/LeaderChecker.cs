@@ -11,8 +11,8 @@ public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
     private readonly Dictionary<(ShardId Shard, NodeId Node), (long Term, long SinceMs)> _late = [];
 
     /// <summary>
-    /// Records that a node is leader. <paramref name="stuckSinceMs"/> is the start of its oldest unfinished work, or null if it
-    /// has none.
+    /// Checks that a leader has not been stalled for too long. <paramref name="stuckSinceMs"/> is when its oldest unfinished disk
+    /// or apply work started, or null if it has none.
     /// </summary>
     public void ObserveProgress(ShardId shard, NodeId leader, long? stuckSinceMs, long nowMs) =>
         Require.That(
@@ -45,6 +45,9 @@ public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
         );
     }
 
-    /// <summary>Records that a node is not leader or was not scheduled to run.</summary>
+    /// <summary>
+    /// Records that a node is not the leader or was not scheduled to run, which restarts the measurement of how long its due work
+    /// has been waiting.
+    /// </summary>
     public void ObserveInactive(ShardId shard, NodeId node) => _late.Remove((shard, node));
 }

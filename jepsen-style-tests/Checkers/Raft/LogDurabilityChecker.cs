@@ -11,8 +11,8 @@ public sealed class LogDurabilityChecker
     private readonly Dictionary<(ShardId Shard, Incarnation Life), long> _stored = [];
 
     /// <summary>
-    /// Records that a node has stored the committed entries through this index in such a way that corruption in them cannot be
-    /// mistaken for a torn tail.
+    /// Records that a node has durably stored the committed entries through this index, so that after a restart it would
+    /// recognize corruption in them instead of discarding them as an incomplete last write.
     /// </summary>
     public void OnStored(ShardId shard, Incarnation incarnation, long index)
     {
@@ -20,7 +20,10 @@ public sealed class LogDurabilityChecker
             _stored[(shard, incarnation)] = index;
     }
 
-    /// <summary>Checks a node that starts with a log ending at <paramref name="lastIndex"/>.</summary>
+    /// <summary>
+    /// Checks that a node that restarts with a log ending at <paramref name="lastIndex"/> may vote only if it has lost none of
+    /// the entries that it had stored.
+    /// </summary>
     public void OnStart(ShardId shard, Incarnation incarnation, NodeId node, long lastIndex, bool mayVote)
     {
         long stored = _stored.GetValueOrDefault((shard, incarnation));

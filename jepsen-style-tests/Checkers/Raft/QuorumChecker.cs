@@ -4,15 +4,15 @@ namespace RaftQueue.Checkers;
 
 /// <summary>P10 for quorums, checked online against the messages that nodes send. Each check is O(members).</summary>
 /// <remarks>
-/// A leader must have received votes from a majority of each half of the membership. The entries that it commits must have been
-/// acknowledged to it in its term by such majorities, and must end with an entry of its own term (Raft thesis 3.6.2).
+/// A leader must have received votes from a majority of the voters (during joint consensus, of both the incoming and the outgoing
+/// voters). The entries that it commits must have been acknowledged to it in its term by such majorities, and must end with an
+/// entry of its own term (Raft thesis 3.6.2).
 /// </remarks>
 public sealed class QuorumChecker
 {
     private readonly HashSet<(ShardId Shard, long Term, NodeId Candidate, NodeId Voter, Incarnation Life)> _votes = [];
     private readonly Dictionary<(ShardId Shard, long Term, NodeId Voter, Incarnation Life), long> _acknowledged = [];
 
-    /// <summary>Records that a node sent its vote to a candidate.</summary>
     public void OnVote(ShardId shard, long term, NodeId candidate, NodeId voter, Incarnation incarnation) =>
         _votes.Add((shard, term, candidate, voter, incarnation));
 

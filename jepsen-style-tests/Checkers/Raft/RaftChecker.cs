@@ -82,7 +82,8 @@ public sealed class RaftChecker
     }
 
     /// <summary>
-    /// Records the hash of all pages of a node's state or checkpoint at an index. An empty node id denotes the replayed log.
+    /// Records the hash of all pages of a node's state or checkpoint at an index, and checks it against any hash reported earlier
+    /// for that index. An empty node id denotes the replayed log.
     /// </summary>
     /// <returns>True if the hash was compared with one reported by a different source.</returns>
     public bool OnPagesHash(ShardId shard, NodeId node, long index, ulong hash)

@@ -16,23 +16,31 @@ public sealed class TimeChecker
     private const long Millisecond = 1_000;
 
     /// <summary>
-    /// The maximum size of the next pending correction, in microseconds. A leader corrects its time ten times per second, when
-    /// its loop gets to it.
+    /// The tolerance for a clock correction that is due but not yet applied, in microseconds. A leader corrects its time only
+    /// about ten times per second.
     /// </summary>
     private const long DueCorrection = 120_000 * SlewPercent / 100;
 
-    /// <summary>A lag below this threshold is slewed instead of stepped.</summary>
+    /// <summary>
+    /// If cluster time is behind a majority's clocks by less than this many ms, the leader must correct it gradually (slew)
+    /// instead of jumping forward (step).
+    /// </summary>
     public const long StepMs = 2_000;
 
-    /// <summary>A leader within this distance of the median does not have to converge further.</summary>
+    /// <summary>
+    /// A leader whose cluster time is within this many ms of the median of a majority's clocks does not have to converge further.
+    /// </summary>
     private const long NearMs = 100;
 
-    /// <summary>The minimum slew rate, out of the permitted 10%, for a leader whose time is measurably off the median.</summary>
+    /// <summary>
+    /// The minimum rate, in percent of elapsed time, at which a leader must correct a cluster time that is off the median of a
+    /// majority's clocks. The maximum is 10%.
+    /// </summary>
     private const long MinSlewPercent = 4;
 
     /// <summary>
-    /// The number of consecutive samples without convergence that is a violation. A leader that has just heard from a majority,
-    /// or was paused, may not have started to correct its time yet.
+    /// A leader violates P5 if its time fails to converge in this many consecutive samples. Fewer are tolerated, because a leader
+    /// that has just heard from a majority, or was paused, may not have started to correct its time yet.
     /// </summary>
     private const int MaxStalledSamples = 3;
 
@@ -104,8 +112,8 @@ public sealed class TimeChecker
         if (isCorrected)
         {
             max = Math.Min(max, Max(stampMs));
-            // A repeated timestamp may have been held because a correction moved the clock behind it, so it does not raise the
-            // lower bound.
+            // A timestamp that equals the previous one does not raise the lower bound, because the leader repeats the last
+            // timestamp while a correction has put its clock behind it.
             if (stampMs > clock.StampMs)
                 min = Math.Max(min, Min(stampMs));
         }

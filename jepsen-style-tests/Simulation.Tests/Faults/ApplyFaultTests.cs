@@ -49,7 +49,10 @@ public sealed class ApplyFaultTests
         Assert.Contains("still leads", violated.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>This resembles all nodes waiting for one shared disk: any newly elected leader would be stalled too.</summary>
+    /// <summary>
+    /// When every apply loop hangs, as when all nodes wait for one shared disk, stepping down would not help, because a new
+    /// leader would be stalled too.
+    /// </summary>
     [Fact]
     public void IfAllApplyLoopsHangTheLeaderStaysUntilAnotherResumes()
     {
@@ -73,7 +76,8 @@ public sealed class ApplyFaultTests
     }
 
     /// <summary>
-    /// The silent node may be cut off only from the leader, and the other node, whose apply loop also hangs, would vote for it.
+    /// One follower's apply loop hangs, and the other follower does not respond. That follower may be healthy and cut off only
+    /// from the leader, in which case it can win an election, so the stalled leader must step down.
     /// </summary>
     [Fact]
     public void IfTheOthersHangOrAreSilentTheLeaderEventuallyStepsDown()
@@ -150,7 +154,7 @@ public sealed class ApplyFaultTests
             Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", $"{completed++}").Kind);
         }
 
-        // Each enqueue waits for slow slices of the apply loop.
+        // Few enqueues complete, because each one waits for the slowed apply loop.
         Assert.InRange(completed, 10, 60);
         Assert.Equal(
             (Role.Leader, term),

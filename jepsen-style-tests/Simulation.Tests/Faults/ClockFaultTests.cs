@@ -118,7 +118,7 @@ public sealed class ClockFaultTests
             Shards = 1,
             DurationMs = 17_000,
             SkewedClocks = [1],
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
         };
         using SeedRun run = (
             RunCase.Draw(1, plan) with

@@ -48,7 +48,7 @@ public sealed class CorruptionBudgetTests
         cluster.Crash(follower, CrashMode.ProcessDeath);
         Assert.NotNull(budget.Refuses(other));
 
-        // Entries that the leader knew to be committed still count after the leader is gone.
+        // The isolated follower lacks a committed entry, so no other node may be corrupted until it catches up.
         cluster.Start(follower);
         cluster.AwaitSameState();
         cluster.Network.Isolate(follower.Id);

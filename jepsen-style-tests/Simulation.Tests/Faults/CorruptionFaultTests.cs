@@ -13,7 +13,7 @@ public sealed class CorruptionFaultTests
         int corrupted = 0;
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            RunCase run = RunWithFrequent(seed, 400, FaultPattern.Damage);
+            RunCase run = RunWithFrequent(seed, 400, FaultPattern.CorruptDisk);
             FaultKind[] excluded = [FaultKind.CorruptHardState, FaultKind.CorruptIdentity];
             run = run with
             {
@@ -44,7 +44,7 @@ public sealed class CorruptionFaultTests
             RunCase run = RunWithFrequent(
                 seed,
                 250,
-                FaultPattern.Damage,
+                FaultPattern.CorruptDisk,
                 FaultPattern.HandOver,
                 FaultPattern.CrashInDisk,
                 FaultPattern.LosePower
@@ -72,7 +72,7 @@ public sealed class CorruptionFaultTests
         Assert.Equal(Enum.GetValues<DiskCorruptionKind>().Length, ways.Count);
     }
 
-    /// <summary>Returns a short run with only these fault patterns.</summary>
+    /// <summary>Returns a short run that injects only the given fault patterns, about <c>gapMs</c> apart.</summary>
     private static RunCase RunWithFrequent(ulong seed, long gapMs, params FaultPattern[] patterns)
     {
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with
@@ -83,7 +83,7 @@ public sealed class CorruptionFaultTests
             FaultGapMs = gapMs,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
             SkewedClocks = [1],
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };
     }

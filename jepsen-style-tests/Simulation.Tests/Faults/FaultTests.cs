@@ -74,8 +74,8 @@ public sealed class FaultTests
     }
 
     /// <summary>
-    /// The runs inject errors into rare operations (used only at startup, for renames or to allocate space), and those errors
-    /// actually occur.
+    /// The runs inject errors into rarely used disk operations (create, allocate, resize, rename, delete and directory sync) and
+    /// break whole devices. The test also checks that enough operations really failed.
     /// </summary>
     [Fact]
     public void ErrorsOfRareOperationsAndBrokenDevicesLoseNothing()
@@ -159,7 +159,7 @@ public sealed class FaultTests
             FaultGapMs = 300,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
             SkewedClocks = [1],
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };
     }

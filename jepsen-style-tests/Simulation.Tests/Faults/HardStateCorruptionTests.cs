@@ -4,8 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation.Tests;
 
 /// <summary>
-/// One copy of a node's hard state may be corrupted in any way. The other copy may be corrupted too only if the node detects at
-/// startup that both are bad.
+/// Tests the fault model for the two copies of a node's hard state (term and vote). One copy may be corrupted in any way. The
+/// second may be corrupted only if the node can then detect at startup that both are bad.
 /// </summary>
 public sealed class HardStateCorruptionTests : IDisposable
 {
@@ -61,7 +61,7 @@ public sealed class HardStateCorruptionTests : IDisposable
         Corrupt(DiskCorruptionKind.Stale, (0, slot));
         foreach (DiskCorruptionKind way in Enum.GetValues<DiskCorruptionKind>())
             Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, (1, slot))));
-        // Copies in the other slot do not matter.
+        // Each file has two slots. The slot with the older generation may still be corrupted, because the node does not load it.
         Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (0, 1 - slot))));
         Assert.False(Restarts());
     }

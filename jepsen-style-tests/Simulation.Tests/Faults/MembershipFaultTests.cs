@@ -3,7 +3,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Tests manually removing members from a shard and adding them back.</summary>
+/// <summary>Tests the faults that act like an operator who removes members from a shard and adds them back.</summary>
 public sealed class MembershipFaultTests
 {
     [Theory]

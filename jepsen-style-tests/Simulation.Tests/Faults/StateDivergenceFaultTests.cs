@@ -3,21 +3,26 @@ using RaftQueue.Checkers;
 namespace RaftQueue.Simulation.Tests;
 
 /// <summary>
-/// Tests a bit flip in a node's state. All checkers must pass, including the check that all nodes end with the same state.
+/// Tests runs in which a bit flips in one node's state machine, so that it diverges from the other replicas. All checkers must
+/// pass, including the check that all nodes end with the same state.
 /// </summary>
 public sealed class StateDivergenceFaultTests
 {
     private const long SecondNs = 1_000_000_000;
 
-    /// <summary>Several attempts to flip a bit. The flip happens only once, at a time when no entry is in flight.</summary>
+    /// <summary>
+    /// Five scheduled attempts to flip a bit in node 1's state. An attempt succeeds only if no entry is in flight, and at most
+    /// one flip happens.
+    /// </summary>
     private static readonly string[] BitFlips =
     [
         .. Enumerable.Range(0, 5).Select(attempt => $"at={12_000 + (4 * attempt)} kind=CorruptState node=n1 for=1000"),
     ];
 
     /// <summary>
-    /// The third node is down for longer than the other two wait for it. Both stop, are restarted by their supervisor, reapply
-    /// the log, agree and serve requests again. The third node then rejoins.
+    /// Two nodes disagree about the state, and the third, which could break the tie, is down for longer than they wait for it.
+    /// Both stop, are restarted by their supervisor, reapply the log, agree and serve requests again. The third node then
+    /// rejoins.
     /// </summary>
     [Theory]
     [InlineData(1)]
@@ -82,7 +87,7 @@ public sealed class StateDivergenceFaultTests
             Nodes = 3,
             Shards = 1,
             DurationMs = 62_000,
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
             HealsMajorityFirst = false,
             MaxPendingRequests = 16_384,
             MaxPendingBytes = 1L << 26,

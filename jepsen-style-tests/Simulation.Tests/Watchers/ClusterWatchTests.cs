@@ -6,8 +6,8 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class ClusterWatchTests
 {
     /// <summary>
-    /// The checkers see everything that a node did in its last step, even if the process dies or a disk error stops it in the
-    /// middle of a slice.
+    /// The checkers see everything that a node did in its last simulation step, even if the process dies or a disk error stops it
+    /// in the middle of a loop iteration.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
@@ -24,7 +24,7 @@ public sealed class ClusterWatchTests
                 FaultGapMs = 250,
                 Weights = [(FaultPattern.Die, 1), (FaultPattern.LosePower, 1), (FaultPattern.HangLog, 1)],
                 SkewedClocks = [1],
-                Weather = new NetworkConditions(),
+                NetworkConditions = new NetworkConditions(),
             };
             using SeedRun run = (RunCase.Draw(seed, plan) with { Workload = new Workload(1, 6, 2, 4, 0) }).Prepare();
             run.Run();

@@ -6,7 +6,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Tests that a disk error or corruption excuses only the failures that it can cause.</summary>
+/// <summary>
+/// Tests that the simulator tolerates a node's failure only if an injected disk error or corruption can have caused this kind of
+/// failure.
+/// </summary>
 public sealed class DiskExcuseTests : IDisposable
 {
     private static readonly DiskException SyncError = new("fdatasync", "/data/x", 5);
@@ -56,23 +59,26 @@ public sealed class DiskExcuseTests : IDisposable
         _cluster.Crash(One, CrashMode.ProcessDeath);
         _cluster.Start(One);
         Assert.Throws<PropertyViolatedException>(ReportMissingPage);
-        One.Damaged = CorruptedParts.Checkpoints;
+        One.CorruptedParts = CorruptedParts.Checkpoints;
         ReportMissingPage();
     }
 
     [Fact]
     public void CorruptionExcusesOnlyTheFailuresItCanCause()
     {
-        One.Damaged = CorruptedParts.Checkpoints;
+        One.CorruptedParts = CorruptedParts.Checkpoints;
         Assert.False(MayFailWith(SyncError));
         Assert.False(MayFailWith(new StorageCorruptedException("a log")));
-        One.Damaged = CorruptedParts.Log | CorruptedParts.HardState | CorruptedParts.Identity;
+        One.CorruptedParts = CorruptedParts.Log | CorruptedParts.HardState | CorruptedParts.Identity;
         Assert.False(MayFailWith(new CheckpointCorruptedException("a file", new CheckpointCorruption(null, null, "a page"))));
         Assert.True(MayFailWith(new InvalidOperationException("outside", new StorageCorruptedException("a log"))));
         Assert.False(One.IsRunning);
     }
 
-    /// <summary>Returns whether a node's loop may fail with this exception. If so, the node is stopped.</summary>
+    /// <summary>
+    /// Reports that node 1 failed with this exception, and returns whether the simulator accepts the failure as the result of an
+    /// injected fault. If so, the node is stopped.
+    /// </summary>
     private bool MayFailWith(Exception exception) => _cluster.NodeFailed!(One, exception);
 
     private void ReportMissingPage() => _cluster.Network.PageMissing!(One.Id);

@@ -4,7 +4,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>Tests that each check of a node's durability claims against its disk detects a false claim.</summary>
+/// <summary>
+/// Tests that <c>DiskWatch</c> reports a violation when a node treats a log entry, term or vote as durable although its simulated
+/// disk has not synced it.
+/// </summary>
 public sealed class DiskWatchTests : IDisposable
 {
     private static readonly ShardId Shard = new(0);

@@ -4,7 +4,8 @@ using RaftQueue.Consensus;
 namespace RaftQueue.Simulation.Tests;
 
 /// <summary>
-/// The watch learns from the simulation which leader has a stuck log. These tests do not give the leader time to step down.
+/// Tests when <c>LeaderWatch</c> reports a leader whose log writes hang for not stepping down. The tests pass it future
+/// timestamps without running the cluster, so the leader never actually steps down.
 /// </summary>
 public sealed class LeaderWatchTests : IDisposable
 {
@@ -76,8 +77,8 @@ public sealed class LeaderWatchTests : IDisposable
     }
 
     /// <summary>
-    /// Both halves of a joint membership must elect a leader. The outgoing half has two voters, and the current leader is one of
-    /// them.
+    /// Under joint consensus, a new leader needs a majority of both the old and the new voters. There are only two old voters
+    /// here, and the stalled leader is one of them, so no election can succeed without it.
     /// </summary>
     [Fact]
     public void ALeaderMayStayIfAnElectionNeedsItsDisk()

@@ -98,7 +98,10 @@ public sealed class StartupCheckerTests : IDisposable
         AssertViolation(() => Starts(), "reports a corrupted log although no fault was injected");
     }
 
-    /// <summary>The node deleted the corrupt checkpoint, but a power loss undid the deletion.</summary>
+    /// <summary>
+    /// A node may report the same corrupt checkpoint at two consecutive starts, because a power loss can undo its deletion of the
+    /// file.
+    /// </summary>
     [Fact]
     public void ACorruptCheckpointMayBeFoundAgain()
     {
@@ -118,7 +121,7 @@ public sealed class StartupCheckerTests : IDisposable
             file.WriteAt(0, before);
         _checker.BeforeStart(One);
         _cluster.Start(One);
-        One.Damaged = CorruptedParts.None; // no corruption was injected since the last start
+        One.CorruptedParts = CorruptedParts.None; // no corruption was injected since the last start
         AssertViolation(
             () => new StartChecker(_budget, new DiskWatch(_cluster)).CheckSuccess(One),
             "has a corrupted checkpoint although no fault was injected"

@@ -17,7 +17,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     private const long MaxGapMs = 8_000;
     private const long MaxBusyMs = 500;
 
-    /// <summary>A backup that is due waits up to this long for messages between shards to be in flight.</summary>
+    /// <summary>
+    /// A backup that is due is delayed by up to this long until some shard has undelivered messages for another shard, so that
+    /// backups capture such messages.
+    /// </summary>
     private const long MaxWaitMs = 3_000;
 
     private readonly List<Request> _running = [];
@@ -27,7 +30,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
 
     private long NowMs => cluster.Clock.MonotonicMicroseconds / 1000;
 
-    /// <summary>Called after every step while faults are injected.</summary>
+    /// <summary>
+    /// Collects finished backups and requests the next one when it is due. Called after every simulation step while faults are
+    /// injected.
+    /// </summary>
     public void Act()
     {
         Poll();
@@ -57,7 +63,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         Poll();
     }
 
-    /// <summary>Restores a sample of the completed backups, each into a new cluster, and checks P17.</summary>
+    /// <summary>
+    /// Restores a sample of the completed backups, each into a new cluster, and checks that the restored state is consistent
+    /// (property P17).
+    /// </summary>
     public void CheckRestores(Workload workload, GroundTruth truth)
     {
         foreach (Request request in _kept)
@@ -89,8 +98,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         node.Node?.Parts.Applies[shard.Value].Link.AppliedIndex.Value ?? 0;
 
     /// <summary>
-    /// The node is still writing a checkpoint of one shard when the backup begins, as is common with large states. It skips the
-    /// next checkpoint of that shard, so the checkpoints of the backup are seconds apart.
+    /// Delays the node's checkpoint loop and requests a checkpoint, so that the shard is still writing it when the backup begins,
+    /// as is common with large states. The node then skips that shard's next checkpoint, so the shards in the backup are seconds
+    /// apart.
     /// </summary>
     private void KeepShardBusy(SimulatedNode node, ShardId shard)
     {
@@ -105,7 +115,7 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         for (int i = _running.Count - 1; i >= 0; i--)
         {
             Request request = _running[i];
-            // Nothing of a dead process may run, not even the cleanup of a canceled backup.
+            // Do not cancel the backup of a crashed process, because that would run its cleanup code after the crash.
             bool isAlive = request.Node.Node == request.Process;
             if (isAlive && NowMs >= request.LeavesAtMs)
                 request.Left.Cancel();
@@ -119,7 +129,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         }
     }
 
-    /// <summary>Rethrows any exception that a fault cannot explain.</summary>
+    /// <summary>
+    /// Returns whether the backup was written successfully. Rethrows any exception that an injected fault cannot explain.
+    /// </summary>
     private static bool IsComplete(Task<NotAppliedReason> written)
     {
         if (!written.IsCompleted || written.IsCanceled)
@@ -129,7 +141,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         return written.GetAwaiter().GetResult() == NotAppliedReason.None;
     }
 
-    /// <summary>Reservoir sampling: every completed backup is equally likely to be restored.</summary>
+    /// <summary>
+    /// Considers a completed backup for the restore check. Reservoir sampling makes every completed backup equally likely to be
+    /// chosen.
+    /// </summary>
     private void Keep(Request request)
     {
         RunTally.Count(tally.Accepted, "backups");

@@ -48,10 +48,13 @@ internal sealed class RestoredCluster : IDisposable
 
     private Node Node => _cluster[1].Node!;
 
-    /// <summary>Lets the pending messages arrive, lifts all limits, and acks every job that can run.</summary>
+    /// <summary>
+    /// Delivers the cross-shard messages that were pending in the backup, lifts all limits and acks every job that can run.
+    /// Returns the resulting state for the restore checker.
+    /// </summary>
     public RestoreRecord Drain(string name)
     {
-        // No entry has been applied yet.
+        // Capture the state of the backup before the restored node applies any entry.
         ShardMessage[] pending = [.. Node.Shards.SelectMany(shard => StoreOf(shard).Messages())];
         LogIndex[] start = [.. Node.Shards.Select(shard => StoreOf(shard).AppliedIndex)];
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
@@ -91,7 +94,10 @@ internal sealed class RestoredCluster : IDisposable
             "the restored cluster delivers its messages and completes its bulk operations"
         );
 
-    /// <summary>Repeats a delivered message. The response names the entry in which the receiver applied it.</summary>
+    /// <summary>
+    /// Returns the log index at which the receiving shard applied a cross-shard message. The message is sent again, and the
+    /// response to the duplicate contains the index.
+    /// </summary>
     private LogIndex EffectIndex(ShardMessage message, string name)
     {
         CommandOutcome outcome = Submit(message.To, message.Type, message.Body);

@@ -10,8 +10,8 @@ namespace RaftQueue.Simulation;
 /// <param name="AtMs">The time at which the jobs are enqueued, relative to the start of the run.</param>
 /// <param name="Jobs">The number of jobs per batch.</param>
 /// <param name="DueMs">The time from the enqueue until the jobs are due.</param>
-/// <param name="LifeMs">The time from then until the jobs expire and their leases and keys end.</param>
-/// <param name="KeepMs">The time from then until the jobs are removed.</param>
+/// <param name="LifeMs">The time from the due time until the jobs, their leases and their unique keys expire.</param>
+/// <param name="KeepMs">The time from expiry until the jobs are removed.</param>
 internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long KeepMs)
 {
     public const string Queue = "burst";
@@ -22,7 +22,8 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
     private const int StepsAtATime = 3;
 
     /// <summary>
-    /// The offset between the clients' calls, chosen so that entries follow each other faster than a call completes.
+    /// The delay between the calls of consecutive burst clients. It is shorter than a call takes, so that several calls are in
+    /// flight at the same time.
     /// </summary>
     private const long StaggerMicroseconds = 250;
 
@@ -36,8 +37,8 @@ internal sealed record Burst(long AtMs, int Jobs, long DueMs, long LifeMs, long 
         );
 
     /// <summary>
-    /// Returns whether the settings can hold a burst. A state with little capacity would accept one batch and then reject
-    /// everything.
+    /// Returns whether the cluster's capacity limits are large enough for a burst. With small limits, the first batch would fill
+    /// the state and all later enqueues would be rejected.
     /// </summary>
     public static bool HasCapacity(ReplicatedSettings settings) => settings is { StateHighWaterPages: 0, MaxQueues: > 1_000 };
 

@@ -48,7 +48,7 @@ internal static class ClientCommands
             }
         );
 
-    /// <summary>Encodes a call on leases.</summary>
+    /// <summary>Encodes an ack, nack, extend, release or reschedule of one or more leases.</summary>
     public static byte[] Tokens(Operation operation, IReadOnlyList<ModelItem> items) =>
         Encode(
             (in MessagePackWriter writer) =>
@@ -109,7 +109,6 @@ internal static class ClientCommands
         }
     }
 
-    /// <summary>Encodes a cancel or retry of one job.</summary>
     public static byte[] CancelOrRetry(Operation operation) =>
         Encode(
             (in MessagePackWriter writer) =>

@@ -56,12 +56,12 @@ internal sealed partial class ClientRequests
             InvokedNs = history.NextNs(),
             Queue = Burst.Queue,
             IsList = plain.Count > 1,
-            Jobs = plain.ConvertAll(Asked),
+            Jobs = plain.ConvertAll(ToRequestedJob),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }
 
-    /// <summary>Requests leases that expire at the same time as the other jobs of the burst.</summary>
+    /// <summary>Requests leases on burst jobs, timed to expire at the moment when the burst's unleased jobs expire.</summary>
     private ClientCall BurstLease(Burst burst, int maxJobs, long waitMs)
     {
         Operation operation = new()

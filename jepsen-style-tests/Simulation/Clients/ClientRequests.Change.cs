@@ -5,7 +5,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Calls that update one job.</summary>
 internal sealed partial class ClientRequests
 {
     private ClientCall Change(JobId job, long? version)

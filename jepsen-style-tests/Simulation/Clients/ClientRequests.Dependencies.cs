@@ -5,10 +5,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Generates dependencies between jobs.</summary>
 internal sealed partial class ClientRequests
 {
-    /// <summary>A sequence number that no shard reaches in a run.</summary>
+    /// <summary>A job sequence number that no shard reaches in a run, used to depend on a job that does not exist.</summary>
     private const ulong UnknownSequence = 1_000_000_000;
 
     /// <summary>
@@ -39,7 +38,8 @@ internal sealed partial class ClientRequests
     }
 
     /// <summary>
-    /// Makes each job depend on its predecessor and makes the first job likely to fail, so that retries encounter failed flows.
+    /// Makes each job depend on its predecessor and makes the first job likely to fail, so that retry calls find jobs that failed
+    /// because a dependency failed.
     /// </summary>
     private void MakeFragileChain(List<PlainJob> jobs)
     {

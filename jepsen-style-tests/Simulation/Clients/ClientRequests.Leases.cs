@@ -10,7 +10,7 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed partial class ClientRequests
 {
-    /// <summary>An offset that produces a fence that was never granted.</summary>
+    /// <summary>Added to a real fencing token to produce one that the server never granted.</summary>
     private const ulong UnknownFenceOffset = 1_000_000;
 
     private ClientCall UseLease(Grant grant)

@@ -7,7 +7,6 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Calls that set queue limits and named limits.</summary>
 internal sealed partial class ClientRequests
 {
     private const string RatedLimit = "rated";
@@ -30,8 +29,8 @@ internal sealed partial class ClientRequests
             OneIn(4) ? null
             : OneIn(6) ? 0
             : 1 + _random.NextBelow(3);
-        // The rates are similar and never removed, so the results do not depend on how long the store keeps an earlier rate's
-        // history.
+        // The rate limit varies little and is never removed, so that the expected results do not depend on how long the store
+        // remembers the usage under an earlier rate.
         RateLimit? rate = isRated ? new RateLimit(4 + _random.NextBelow(2), 800, 1 + _random.NextBelow(3)) : null;
         return Submit(
             operation,
@@ -93,7 +92,10 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
     }
 
-    /// <summary>Returns a random other queue in any shard, or null if there is none.</summary>
+    /// <summary>
+    /// Picks a random dead letter queue for the given queue from all other queues, in any shard. Returns null if there is no
+    /// other queue.
+    /// </summary>
     private string? DeadLetterQueue(string queue)
     {
         string[] others = [.. workload.QueueNames.Where(name => name != queue)];
@@ -121,7 +123,7 @@ internal sealed partial class ClientRequests
             Shard = ShardOf(queue),
             InvokedNs = history.NextNs(),
             Queue = queue,
-            Jobs = plain.ConvertAll(Asked),
+            Jobs = plain.ConvertAll(ToRequestedJob),
             IsList = count > 1,
             WaitMs = 1 + _random.NextBelow(4_000),
             Mark = mark,

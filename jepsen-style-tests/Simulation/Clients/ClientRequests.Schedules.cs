@@ -39,7 +39,6 @@ internal sealed partial class ClientRequests
         return Submit(operation, BodyOf(operation));
     }
 
-    /// <summary>Encodes a call on a schedule.</summary>
     public static byte[] BodyOf(Operation operation)
     {
         using var body = new PooledBuffer();

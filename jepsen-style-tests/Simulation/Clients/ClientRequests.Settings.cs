@@ -5,7 +5,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Calls that replace or patch queue settings.</summary>
 internal sealed partial class ClientRequests
 {
     private static readonly string[] Backoffs = ["exponential", "linear", "fixed"];
@@ -62,7 +61,9 @@ internal sealed partial class ClientRequests
         return defaults;
     }
 
-    /// <summary>Generates a partial retry policy, which is merged into the existing one.</summary>
+    /// <summary>
+    /// Generates a partial retry policy for a queue's defaults, which the server merges into the queue's existing policy.
+    /// </summary>
     private ModelMap RetryDefault()
     {
         var retry = new ModelMap();

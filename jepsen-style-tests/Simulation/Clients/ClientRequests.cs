@@ -9,7 +9,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Turns the steps of one client into calls.</summary>
+/// <summary>
+/// Turns each workload step of one simulated client into a call with random arguments, sends the call to a node and records it in
+/// the history.
+/// </summary>
 internal sealed partial class ClientRequests(
     SimulatedCluster cluster,
     Workload workload,
@@ -101,7 +104,7 @@ internal sealed partial class ClientRequests(
             Queue = queue,
             IdempotencyKey = key,
             KeyBody = $"{_step.Number}",
-            Jobs = plain.ConvertAll(Asked),
+            Jobs = plain.ConvertAll(ToRequestedJob),
             IsList = count > 1 || OneIn(8),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
@@ -187,7 +190,7 @@ internal sealed partial class ClientRequests(
     /// <summary>Returns a random time between 0.5 s ago and 3.5 s from now.</summary>
     private long SomeTime() => cluster.Clock.WallUnixMs - 500 + _random.NextBelow(4_000);
 
-    private static RequestedJob Asked(PlainJob job) =>
+    private static RequestedJob ToRequestedJob(PlainJob job) =>
         new()
         {
             Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
@@ -206,7 +209,8 @@ internal sealed partial class ClientRequests(
         };
 
     /// <summary>
-    /// Repeats a call byte for byte through the current node, or occasionally sends a different request with the same key.
+    /// Resends an earlier call that had an idempotency key, byte for byte, to the node chosen for this step. Occasionally sends a
+    /// different request with the same key instead.
     /// </summary>
     private ClientCall Repeat(Prepared first)
     {
@@ -320,7 +324,6 @@ internal sealed partial class ClientRequests(
         return new ClientCall(operation, node, disconnect) { Command = asked };
     }
 
-    /// <summary>Sends a cancel or a retry.</summary>
     private ClientCall CancelOrRetry(OperationKind kind, JobId job, long? version)
     {
         Operation operation = New(kind, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: OneIn(2) ? version : null);
@@ -339,7 +342,8 @@ internal sealed partial class ClientRequests(
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, disconnect.Token).AsTask();
-        // The call was rejected immediately, so the node's in-flight requests are still those that caused the rejection.
+        // If the call completed synchronously, it was rejected. Record whether the node is really out of capacity now, before its
+        // in-flight requests change.
         if (asked.IsCompleted)
             operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
         RecordRequestNumber(operation, node, before);
@@ -451,7 +455,7 @@ internal sealed partial class ClientRequests(
     private static ReadConsistency Consistency(Operation operation) =>
         operation.Stale ? ReadConsistency.Stale : ReadConsistency.Linearizable;
 
-    /// <summary>The idempotency key for a call that is not a repeat.</summary>
+    /// <summary>A new idempotency key that is unique to the current step.</summary>
     private string OwnKey => $"k{_step.Number}";
 
     private string AnyQueue() =>
@@ -459,7 +463,10 @@ internal sealed partial class ClientRequests(
         : OneIn(16) ? Workload.TransientQueues[(int)_random.NextBelow(Workload.TransientQueues.Count)]
         : $"q{_random.NextBelow(workload.Queues)}";
 
-    /// <summary>Returns a random grant, occasionally one that is likely to hit an edge case.</summary>
+    /// <summary>
+    /// Returns a lease that a client was granted earlier, or null if there is none. One time in four, it prefers a lease that is
+    /// likely to hit an edge case.
+    /// </summary>
     private Grant? TakeGrant() =>
         (OneIn(4) ? shared.TakeEdgeCaseGrant(cluster.Clock.WallUnixMs) : null) ?? shared.TakeGrant(_random);
 

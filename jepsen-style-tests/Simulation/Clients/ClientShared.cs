@@ -98,14 +98,17 @@ internal sealed class ClientShared
 
     public void Remember(Prepared keyed) => _keyed.Add(keyed);
 
-    /// <summary>Records that the outcome of a call is unknown.</summary>
+    /// <summary>Records that a call got no response, so that a client can later repeat it if it has an idempotency key.</summary>
     public void MarkLost(Operation call)
     {
         if (call.IdempotencyKey is not null && _keyed.FindLast(keyed => keyed.Call == call) is { } prepared)
             _lost.Add(prepared);
     }
 
-    /// <summary>Returns a random grant from the burst. Grants stay available for reuse.</summary>
+    /// <summary>
+    /// Returns a random lease on a job of the <see cref="Burst"/>, or null if there is none. The same lease may be returned
+    /// again.
+    /// </summary>
     public Grant? AnyBurstGrant(SplitMix64 random) =>
         _burstGrants.Count == 0 ? null : _burstGrants[(int)random.NextBelow(_burstGrants.Count)];
 
@@ -117,7 +120,10 @@ internal sealed class ClientShared
     /// </summary>
     public long BurstSince(long nowMicroseconds) => _burstSince ??= nowMicroseconds;
 
-    /// <summary>Returns the earliest time at which a step may run, in microseconds.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a step may run, in microseconds. Only the steps of a burst have to wait; for all others
+    /// the result is 0.
+    /// </summary>
     public long NotBefore(ClientStep step, Burst? burst) =>
         _burstSince is { } since && burst?.NotBefore(step.Kind, step.Client) is { } after ? since + after : 0;
 
@@ -127,7 +133,10 @@ internal sealed class ClientShared
             ? null
             : _operations[_operations.Count - 1 - (int)random.NextBelow(Math.Min(_operations.Count, 4))];
 
-    /// <summary>Returns a listing page that has a successor. Any client may continue the listing through any node.</summary>
+    /// <summary>
+    /// Removes and returns a full page of a queue listing, so that a client can request the page after it through any node.
+    /// Returns null if there is none.
+    /// </summary>
     public Operation? TakeListing() => _listings.TryDequeue(out Operation? page) ? page : null;
 
     public Grant? TakeGrant(SplitMix64 random)
@@ -175,7 +184,8 @@ internal sealed class ClientShared
             : AnyJob(random);
 
     /// <summary>
-    /// Returns a recent job of a flow or, more often, a recently finished job, with its version if a read returned it.
+    /// Picks a job for a manual retry: usually a recently finished job, and sometimes a recent job with dependencies or
+    /// dependents. Includes the job's version if a read returned it.
     /// </summary>
     public (JobId Job, long? Version)? AnyJobToRetry(SplitMix64 random) =>
         _flows.Count > 0 && random.NextBelow(3) == 0

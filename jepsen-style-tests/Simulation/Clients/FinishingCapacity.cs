@@ -2,11 +2,15 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Measures a node's capacity for calls that finish work, which is separate from its capacity for new work.</summary>
+/// <summary>
+/// Checks a node's request budget for calls that finish work, such as acks. It is separate from the budget for new work, so that
+/// an overloaded node can still drain its queues.
+/// </summary>
 internal static class FinishingCapacity
 {
     /// <summary>
-    /// Returns whether another call of this size would exceed the capacity, recounted from the requests in flight.
+    /// Returns whether the node has to reject another call of this size that finishes work. The usage is recomputed from the
+    /// requests in flight instead of trusting the node's counters.
     /// </summary>
     public static bool IsExhausted(Node node, int bodyBytes)
     {

@@ -5,15 +5,15 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P11 for a full queue, after the cluster has healed and drained. Enqueues arrive one by one through random nodes and
-/// wait for capacity. Each time a job finishes, exactly one of them must be admitted promptly.
+/// Checks liveness (property P11) for a full queue, after all faults have healed and all jobs have finished. Enqueues arrive one
+/// by one through random nodes and wait for capacity. Each time a job finishes, exactly one of them must be admitted promptly.
 /// </summary>
 internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History history, RunTally tally, SplitMix64 random)
 {
     private const long WaitMs = 30_000;
     private const long SoonMs = 300;
 
-    /// <summary>By this time a request is either waiting or has been admitted.</summary>
+    /// <summary>The time allowed for an enqueue to reach the leader and either be admitted or start waiting.</summary>
     private const long ArrivedMs = 20;
 
     private readonly List<(Operation Call, Task<CommandOutcome> Response)> _waiting = [];
@@ -26,7 +26,8 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
             for (int i = capacity + 2 + (int)random.NextBelow(5); i > 0; i--)
                 Enqueue(queue);
             int admitted = RecordCompleted();
-            // Any of them may have been rejected because of low node limits or a full state.
+            // If no enqueue is waiting, the queue need not be full, because enqueues may have been rejected by low node limits or
+            // a full state.
             Require.That(
                 _waiting.Count == 0 || admitted == capacity,
                 $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {admitted} jobs and has a limit of {capacity}"
@@ -52,7 +53,8 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
     {
         if (end.LeaseAndAck(queue, maxJobs: 1).Grants.Count == 0)
         {
-            // Abandoned requests may still occupy a node that has low limits.
+            // The lease may have been rejected because requests of disconnected clients still use up the node's low limits. Wait,
+            // and let the caller retry.
             cluster.RunFor(100);
             RecordCompleted();
             return;

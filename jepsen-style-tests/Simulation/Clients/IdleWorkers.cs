@@ -5,10 +5,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P11 for waiting lease requests, after the cluster has healed and drained. The requests list their queues in different
-/// orders; some have a byte limit of one job, some are retries, and some time out just as jobs arrive in all queues. Shortly
-/// afterwards, no job may be ready while a request that could lease it is still waiting. Empty responses are checked against the
-/// log later.
+/// Checks that waiting lease requests never miss a wake-up (liveness, property P11), after all faults have healed and all jobs
+/// have finished. The requests list their queues in different orders; some accept only one job, some are retries, and some time
+/// out just as jobs arrive. Shortly afterwards, no job may be ready while a request that could lease it is still waiting.
 /// </summary>
 internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History history, RunTally tally, SplitMix64 random)
 {
@@ -16,10 +15,10 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
     private const long WaitMs = 1_000;
     private const long SoonMs = 300;
 
-    /// <summary>By this time all requests have started waiting.</summary>
+    /// <summary>The time allowed for lease requests to reach the leader and start waiting.</summary>
     private const long ArrivedMs = 20;
 
-    /// <summary>The window within which jobs arrive and short waits expire.</summary>
+    /// <summary>The scale of the random delays that make enqueues race with the timeouts of short lease waits.</summary>
     private const long WindowMs = 4;
 
     private readonly List<(Operation Call, Task<CommandOutcome> Response)> _waiting = [];
@@ -38,7 +37,8 @@ internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History
 
     private void VerifyShard(string[] queues)
     {
-        // A request whose wait expires picks up leftover jobs, which would hide a missed wake-up.
+        // Use short waits in only half of the checks, because a request whose wait expires picks up leftover jobs, which would
+        // hide a missed wake-up.
         int oneIn = random.NextBelow(2) == 0 ? 4 : int.MaxValue;
         for (int i = 4 + (int)random.NextBelow(9); i > 0; i--)
             Wait(queues, endsNow: random.NextBelow(oneIn) == 0);

@@ -4,19 +4,22 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P11 after the cluster has healed and drained: on every node, a waiting request must complete soon after the event it
-/// waits for, not only when its wait or deadline expires. The same applies to a call whose connection to the leader breaks in
-/// flight.
+/// Checks that responses are prompt (liveness, property P11), after all faults have healed and all jobs have finished. On every
+/// node, a waiting request must complete soon after the event it waits for, not only when it times out. So must a call whose
+/// connection to the leader breaks in flight.
 /// </summary>
 internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, History history, RecoveryTimes times, RunTally tally)
 {
     /// <summary>The wait time of a request, long enough that a prompt response cannot be confused with a timeout.</summary>
     private const long WaitMs = 5_000;
 
-    /// <summary>The longest observed response took 6 ms; a failed leadership transfer takes 300 ms.</summary>
+    /// <summary>
+    /// The time limit for a prompt response. It is generous: the slowest observed response took 6 ms, and a failed leadership
+    /// transfer adds 300 ms.
+    /// </summary>
     private const long SoonMs = 1_000;
 
-    /// <summary>By this time a call has started waiting.</summary>
+    /// <summary>The time allowed for a call to reach the leader and start waiting.</summary>
     private const long ArrivedMs = 30;
 
     private long Now => cluster.Clock.MonotonicMicroseconds;
@@ -45,7 +48,8 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
         Task<CommandOutcome> enqueuing = SeedEnd.Send(history, enqueue, other.Node!, body);
         AwaitPromptly(enqueuing, "a new job");
         Record(enqueue, enqueuing);
-        // Abandoned requests may still occupy a node with low limits, and a full state accepts no jobs.
+        // Require a prompt lease only if the request is waiting and the job was accepted. A node with low limits or a full state
+        // may have rejected either call.
         if (waits && enqueue.IsOk)
             AwaitPromptly(leasing, "a waiting lease request");
         else

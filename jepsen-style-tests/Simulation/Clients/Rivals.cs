@@ -12,16 +12,25 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class Rivals(SimulatedCluster cluster)
 {
-    /// <summary>An unreachable voter might be able to lead, so the leader gives it a chance after this time.</summary>
+    /// <summary>
+    /// How long a stalled leader may stay while a voter is unreachable (ten election timeouts). That voter might be able to lead,
+    /// so the leader must then step down to let it try.
+    /// </summary>
     private const long SilenceMicroseconds = 10 * 300_000;
 
-    /// <summary>One election timeout after the last response, plus the time for messages in flight.</summary>
+    /// <summary>
+    /// The time that a leader needs to notice that a voter is unreachable: one election timeout after its last response, plus the
+    /// time for messages in flight.
+    /// </summary>
     private const long NoticedMicroseconds = 350_000;
 
-    /// <summary>A follower that lacks entries must have stored something within this time.</summary>
+    /// <summary>
+    /// A follower that lacks some of the leader's entries counts as a possible successor only if its durable index advanced
+    /// within this time.
+    /// </summary>
     private const long StoredMicroseconds = 100_000;
 
-    /// <summary>The extra time allowed if messages are lost or delayed.</summary>
+    /// <summary>The extra time that a stalled leader gets to step down if the network loses or delays messages.</summary>
     private const long BadNetworkMicroseconds = 2_000_000;
 
     private readonly Dictionary<(NodeId Leader, ShardId), long> _noneUntil = [];
@@ -30,8 +39,9 @@ internal sealed class Rivals(SimulatedCluster cluster)
     private readonly Dictionary<(NodeId, ShardId), (LogIndex Durable, long At)> _stored = [];
 
     /// <summary>
-    /// Called after every step of a stalled leader. Returns the time since which another node could have led or should have been
-    /// tried, or null if there is none yet. All times are true times.
+    /// Returns the time since which a stalled leader has had a reason to step down: another voter could lead, or one has been
+    /// unreachable for too long. Returns null if it has no such reason. Call this after every step of the leader. All times are
+    /// on the simulator's clock, not a node's.
     /// </summary>
     public long? Since(SimulatedNode leader, ShardReplica replica, long stalledSince, long now)
     {
@@ -74,8 +84,8 @@ internal sealed class Rivals(SimulatedCluster cluster)
         && !cluster.Network.IsCut(other.Id, leader.Id);
 
     /// <summary>
-    /// Returns whether enough disks might work for an election, counting the leader's, those of reachable nodes that work, and
-    /// those of unreachable nodes. A joint membership needs a majority in both halves.
+    /// Returns whether a majority of the voters might be able to persist a vote, which an election requires. Unreachable nodes
+    /// are assumed to have working disks. A joint membership needs a majority of both the old and the new voters.
     /// </summary>
     private bool MayStoreVotes(SimulatedNode leader, ShardReplica replica)
     {

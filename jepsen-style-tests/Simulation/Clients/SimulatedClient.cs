@@ -44,7 +44,8 @@ internal sealed class SimulatedClient(
             return;
         SimulatedNode? target = FindNode(_call.Node);
         bool nodeGone = target is null || target.ClientBreaks != _breaksSeen;
-        // A response that cannot be delivered waits in the node's socket.
+        // While the node is cut off from clients, a completed response stays undelivered until the cut ends or the client gives
+        // up.
         if (_call.IsCompleted && !nodeGone && target!.IsCutFromClients && Now < _givesUpAt)
             return;
         bool reached = _call.IsCompleted && (target is null || (target.ClientBreaks == _breaksSeen && !target.IsCutFromClients));

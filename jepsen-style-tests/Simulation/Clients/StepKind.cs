@@ -32,7 +32,9 @@ internal enum StepKind
     /// <summary>Sets or removes a limit on a queue.</summary>
     Limit,
 
-    /// <summary>Enqueues many jobs that share the same run time, expiry, key window and retention.</summary>
+    /// <summary>
+    /// Enqueues one batch of a <c>Burst</c>: many jobs that share the same run time, expiry, unique key window and retention.
+    /// </summary>
     BurstEnqueue,
 
     /// <summary>Sends a lease request that waits for the burst's jobs.</summary>

@@ -18,12 +18,12 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 {
     public const int MaxClients = 1_000;
 
-    /// <summary>One run in this many has a burst.</summary>
+    /// <summary>One run in this many has a <c>Burst</c> of jobs that all become due at the same time.</summary>
     private const long BurstOneIn = 12;
 
     /// <summary>
-    /// One run in this many has purges, redrives, manual retries and bulk changes. The other runs keep the jobs that these would
-    /// remove.
+    /// One run in this many has purges, redrives, manual retries and bulk changes. They are limited to some runs because they
+    /// remove jobs that the other calls need.
     /// </summary>
     private const long OperationsOneIn = 3;
 
@@ -62,13 +62,13 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         (StepKind.PutQueue, 1),
     ];
 
-    /// <summary>The replicated limits and defaults.</summary>
+    /// <summary>The cluster-wide limits and job defaults with which the run's nodes are configured.</summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
-    /// <summary>The numbers of the steps to skip. Skipping them does not change the other steps.</summary>
+    /// <summary>The numbers of the steps that the shrinker has removed. Skipping them does not change the other steps.</summary>
     public IReadOnlyList<int> LeftOut { get; init; } = [];
 
-    /// <summary>The burst of the run, or null if it has none.</summary>
+    /// <summary>The large set of jobs that all become due at the same time in this run, or null if the run has none.</summary>
     public Burst? Burst { get; init; }
 
     /// <summary>Whether clients occasionally purge or redrive a queue, retry or change a job, or change jobs in bulk.</summary>
@@ -80,10 +80,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Whether clients occasionally put, pause, run or delete a recurring schedule.</summary>
     public bool HasSchedules { get; init; }
 
-    /// <summary>Backups are taken during the run, and restored and checked after it.</summary>
+    /// <summary>Whether backups are taken during the run, then restored and checked after it.</summary>
     public bool TakesBackups { get; init; }
 
-    /// <summary>The names of recurring schedules.</summary>
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
     /// <summary>The queue that receives the jobs of recurring schedules.</summary>
@@ -99,8 +98,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     public static IReadOnlyList<string> Limited { get; } = ["limited0", "limited1"];
 
     /// <summary>
-    /// Whether jobs use named limits. They are not combined with a burst, because limit timers use up part of an entry's timer
-    /// budget and the model does not track them.
+    /// Whether jobs use named limits. Runs with a burst do not, because the timers of named limits count against the number of
+    /// timers that one log entry may fire, and the reference model does not track them.
     /// </summary>
     public bool HasNamedLimits => Limits && Burst is null;
 
@@ -116,7 +115,6 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             .Concat(Limits ? Limited : [])
             .Concat(Burst is null ? [] : [Burst.Queue]);
 
-    /// <summary>Generates a seed's workload for a cluster.</summary>
     public static Workload Draw(int shards, RandomStreams streams)
     {
         Workload generated = WithOperations(DrawSteady(shards, streams), streams.Open("operations"));
@@ -140,7 +138,10 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             : generated;
     }
 
-    /// <summary>A server rejects the short idempotency windows of some runs: they do not outlast the pause of a backup.</summary>
+    /// <summary>
+    /// Returns whether a run with these settings can take backups. It needs several shards, and an idempotency window that
+    /// outlasts the pause in cross-shard messages during a backup; a real server rejects shorter windows.
+    /// </summary>
     public static bool CanBackUp(int shards, ReplicatedSettings settings) =>
         shards > 1 && settings.IdempotencyWindowMs >= JobLimits.MinIdempotencyMs;
 
@@ -276,7 +277,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     private static ReplicatedSettings DrawSettings(SplitMix64 random)
     {
-        // Keep the horizon small enough that postponed jobs move between districts.
+        // Use a short horizon, so that within one run delayed jobs move between districts (the groups of pages in which jobs are
+        // stored by due time).
         long horizonMs = 3_000 + random.NextBelow(37_000);
         long pagesPerDistrict = 1 + random.NextBelow(8);
         var defaults = new ReplicatedSettings();

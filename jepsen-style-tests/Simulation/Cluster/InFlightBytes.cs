@@ -1,7 +1,7 @@
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// A slice of a pooled array that has <paramref name="TotalLength"/> bytes in flight. The receiver of the last slice returns the
-/// array to the pool.
+/// A piece of a network chunk in transit, as a slice of a pooled array. The whole chunk has <paramref name="TotalLength"/> bytes,
+/// and the receiver of its last piece returns the array to the pool.
 /// </summary>
 internal readonly record struct InFlightBytes(byte[] Array, int Start, int Length, int TotalLength);

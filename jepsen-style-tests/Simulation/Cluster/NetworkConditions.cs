@@ -10,7 +10,7 @@ namespace RaftQueue.Simulation;
 /// </remarks>
 internal sealed record NetworkConditions
 {
-    /// <summary>The maximum delay of a duplicate.</summary>
+    /// <summary>The maximum delay before the network delivers a message a second time.</summary>
     public const long MaxReplayMs = 3_000;
 
     /// <summary>The percentage of messages that are dropped.</summary>
@@ -23,17 +23,17 @@ internal sealed record NetworkConditions
     public int OvertakenPercent { get; init; }
 
     /// <summary>
-    /// The number of chunks per thousand that are delayed by up to <see cref="LateMs"/>, along with everything after them on the
-    /// connection.
+    /// The number of chunks (batches of bytes written to a connection) per thousand that are delayed by up to
+    /// <see cref="LateMs"/>, along with everything after them on the connection.
     /// </summary>
     public int LatePerMille { get; init; }
 
     public int LateMs { get; init; }
 
-    /// <summary>The percentage of chunks that arrive in two pieces.</summary>
+    /// <summary>The percentage of writes to a connection that arrive in two separate pieces.</summary>
     public int SplitPercent { get; init; }
 
-    /// <summary>The bandwidth of a path; 0 means unlimited.</summary>
+    /// <summary>The bandwidth between two nodes in each direction; 0 means unlimited.</summary>
     public long BytesPerMs { get; init; }
 
     /// <summary>The bandwidth of a checkpoint transfer; 0 means as fast as the disk reads.</summary>

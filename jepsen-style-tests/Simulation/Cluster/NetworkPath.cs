@@ -12,7 +12,10 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
 
     public SplitMix64 Random { get; } = random;
 
-    /// <summary>The number of messages sent without delay. These overtake messages that were held back.</summary>
+    /// <summary>
+    /// The number of messages sent on this path without an artificial delay. If it grows while a message is held back, that
+    /// message was overtaken.
+    /// </summary>
     public long SentCount { get; set; }
 
     /// <summary>The number of faults that currently cut this path.</summary>
@@ -20,18 +23,19 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
 
     public bool IsCut => Cuts > 0;
 
-    /// <summary>Whether the background network conditions no longer affect this path.</summary>
+    /// <summary>Whether this path is exempt from the run's background message loss, duplication, reordering and delay.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>Whether transfers on this path abort at their next chunk.</summary>
+    /// <summary>Whether checkpoint transfers on this path fail at their next read.</summary>
     public bool BreaksTransfers { get; set; }
 
     /// <summary>
-    /// Whether the sender of a transfer reads corrupt data, so that frame checksums are valid but page checksums are not.
+    /// Whether checkpoint transfers on this path get a bit flipped before they are framed, so that only the page checksums can
+    /// detect it.
     /// </summary>
     public bool CorruptsTransfers { get; set; }
 
-    /// <summary>Consensus messages of this kind are lost.</summary>
+    /// <summary>The kind of consensus message that this path drops, or null for none.</summary>
     public MessageKind? LosesKind { get; set; }
 
     /// <summary>Traffic is held back until this time, then delivered.</summary>

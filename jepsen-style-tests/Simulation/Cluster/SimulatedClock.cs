@@ -4,8 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One node's clocks. The monotonic clock may run faster or slower than true time. The wall clock is assumed to be synchronized,
-/// so it does not drift, but it may have an offset.
+/// One node's clocks, derived from the simulator's shared clock ("true time"). The monotonic clock may run faster or slower than
+/// true time. The wall clock does not drift, but it may have an offset.
 /// </summary>
 internal sealed class SimulatedClock(FakeClock shared) : IClock
 {
@@ -19,7 +19,7 @@ internal sealed class SimulatedClock(FakeClock shared) : IClock
     /// <summary>The drift of the monotonic clock, in parts per million; negative if it is slow.</summary>
     public long DriftPpm { get; private set; }
 
-    /// <summary>The wall clock time without the offset.</summary>
+    /// <summary>The correct wall clock time, ignoring this node's clock error (<see cref="WallOffsetMs"/>).</summary>
     public long TrueUnixMs => shared.WallUnixMs;
 
     public long MonotonicMicroseconds => Math.Max(_ownBase, ToOwn(shared.MonotonicMicroseconds));
@@ -52,7 +52,7 @@ internal sealed class SimulatedClock(FakeClock shared) : IClock
             ? ownMicroseconds
             : _trueBase + -Scaled(_ownBase - ownMicroseconds, Million, Million + DriftPpm);
 
-    /// <summary>Scales a value, rounding down.</summary>
+    /// <summary>Returns <c>value * by / over</c>, rounded toward negative infinity, without intermediate overflow.</summary>
     private static long Scaled(long value, long by, long over) =>
         by == over ? value : (long)(((Int128)value * by) / over) - (value < 0 && (Int128)value * by % over != 0 ? 1 : 0);
 }

@@ -36,7 +36,7 @@ internal sealed class SimulatedCluster : IDisposable
 
     public SimulatedNetwork Network { get; }
 
-    /// <summary>Tracks the nodes whose state differs from the one that the log produces.</summary>
+    /// <summary>Tracks the nodes whose in-memory state has diverged because of an injected bit flip.</summary>
     public StateCorruptions CorruptedStates { get; } = new();
 
     public List<SimulatedNode> Nodes { get; } = [];
@@ -57,10 +57,13 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>Whether the caller reports the timeline itself, so that failure messages can omit it.</summary>
     public bool OmitsTimelineFromErrors { get; set; }
 
-    /// <summary>The number of slices, disk operations and network chunks so far.</summary>
+    /// <summary>The total number of loop iterations, disk operations and network writes so far.</summary>
     public long Events => Network.Chunks + Nodes.Sum(node => node.Events);
 
-    /// <summary>A hash of all those events, which is equal for identical runs.</summary>
+    /// <summary>
+    /// A hash of all loop iterations, disk operations and network writes so far. Equal hashes show that a run was reproduced
+    /// exactly.
+    /// </summary>
     public ulong Digest => Nodes.Aggregate(Network.Digest, (digest, node) => SplitMix64.Mix(digest ^ node.Digest));
 
     public SimulatedNode this[int id] => Nodes[id - 1];
@@ -93,7 +96,8 @@ internal sealed class SimulatedCluster : IDisposable
         long syncErrors = node.Disk.SyncErrors;
         node.Node = Node.Start(options, environment);
         RequireNoSyncErrors(node, syncErrors);
-        // Publishes what other threads would observe while the apply loop hangs in a slice.
+        // Nothing runs during a simulated hang, so set the marker that a real apply loop would have set before it hung. The node
+        // uses it to detect the stall.
         NodeShared shared = node.Node.Parts.Shared;
         loops.StallChanged = (name, isStalled) =>
         {
@@ -256,7 +260,8 @@ internal sealed class SimulatedCluster : IDisposable
         Node? gone = node.Node;
         node.Node = null;
         node.Loops = null;
-        // A process that died in the middle of a slice may still have pages pinned, so its memory is left to the finalizer.
+        // A process that died in the middle of a loop iteration may still have pages pinned, so its memory is left to the
+        // finalizer.
         if (gone is null || _diedInSlice.Remove(node.Id))
             return;
         foreach (ShardApply shard in gone.Parts.Applies)
@@ -306,8 +311,8 @@ internal sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>
-    /// P10: a node must stop after a failed sync, because it is unknown what is durable and a second sync cannot establish that
-    /// ("fsyncgate").
+    /// Checks that the node did not keep running after a failed sync (property P10). After such a failure it is unknown what is
+    /// durable, and a second sync cannot establish that ("fsyncgate").
     /// </summary>
     private static void RequireNoSyncErrors(SimulatedNode node, long before) =>
         Require.That(node.Disk.SyncErrors == before, $"P10: node {node.Id} kept running after a failed sync");

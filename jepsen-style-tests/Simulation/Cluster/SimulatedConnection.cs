@@ -17,7 +17,9 @@ internal sealed class SimulatedConnection : IDisposable
 
     public bool IsOpen { get; private set; } = true;
 
-    /// <summary>The end whose node has vanished without the other end noticing, if any.</summary>
+    /// <summary>
+    /// The node that lost power without its peer noticing, or null if both ends are alive. Data sent to that node is discarded.
+    /// </summary>
     public NodeId? DeadEnd { get; set; }
 
     public SimulatedStream From(NodeId sender) => sender == _fromFirst.Path.From ? _fromFirst : _fromSecond;

@@ -42,13 +42,14 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public NetworkConditions Conditions { get; set; } = new();
 
-    /// <summary>Counts the effects of the network conditions so far.</summary>
     public NetworkEffectTally Effects { get; } = new();
 
     /// <summary>Returns the time until which a node is paused. Data that arrives earlier waits in its sockets.</summary>
     public Func<NodeId, long> PausedUntil { get; set; } = static _ => 0;
 
-    /// <summary>The number of chunks sent.</summary>
+    /// <summary>
+    /// The number of chunks sent so far. A chunk is the batch of bytes that a connection's send queue releases in one write.
+    /// </summary>
     public long Chunks { get; private set; }
 
     /// <summary>A hash of every chunk's send time, sender, receiver and bytes.</summary>
@@ -138,7 +139,9 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     public void Clog(NodeId from, NodeId to, long untilMicroseconds) => Path(from, to).CloggedUntil = untilMicroseconds;
 
-    /// <summary>Makes all current clogs permanent, except on the paths that match the predicate.</summary>
+    /// <summary>
+    /// Makes all current clogs (faults that hold back a path's traffic) permanent, except on the paths that match the predicate.
+    /// </summary>
     public void KeepClogs(Func<NodeId, NodeId, bool> unless)
     {
         foreach (NetworkPath? path in _paths)
@@ -148,7 +151,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Ends all cuts and clogs on the paths that match the predicate.</summary>
+    /// <summary>
+    /// Ends all injected network faults on the paths that match the predicate, or on all paths if it is null. With a predicate,
+    /// those paths also become exempt from background message loss and delay.
+    /// </summary>
     public void Heal(Func<NodeId, NodeId, bool>? where = null)
     {
         foreach ((NodeId from, NodeId to) in Pairs())
@@ -277,7 +283,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     private IEnumerable<(NodeId, NodeId)> Pairs() =>
         _peers.Keys.SelectMany(from => _peers.Keys.Where(to => to != from).Select(to => (from, to)));
 
-    /// <summary>Work on a pool thread would run concurrently with the simulation and make it nondeterministic.</summary>
+    /// <summary>
+    /// Fails if called from a thread other than the simulation's, because work on a pool thread would make the run
+    /// nondeterministic.
+    /// </summary>
     private void RequireOwnThread() =>
         Require.That(Environment.CurrentManagedThreadId == _thread, "P10: a simulated cluster runs on a single thread");
 
@@ -310,7 +319,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         long before = stream.Path.SentCount;
         At(Now + microseconds, () =>
         {
-            // Deliver on a later connection too, as long as both incarnations are unchanged.
+            // A delayed message is delivered even if the nodes have reconnected in the meantime, unless either has a new
+            // incarnation (its disk was replaced).
             NodeId from = stream.Path.From;
             if (Between(from, stream.Path.To) is not { } connection)
                 return;
@@ -327,7 +337,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         });
     }
 
-    /// <summary>Sends one chunk, and schedules the next for when this one has left.</summary>
+    /// <summary>
+    /// Sends the next chunk from the stream's send queue. If more data is queued, schedules another send for when the bandwidth
+    /// limit allows it.
+    /// </summary>
     private void Transmit(SimulatedStream stream)
     {
         if (!stream.IsOpen || stream.InFlight.Count >= MaxChunksInFlight)
@@ -432,7 +445,10 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>A node rejects a caller that it does not know, but may admit it on the next attempt.</summary>
+    /// <summary>
+    /// Notifies a node that a peer it does not know has tried to connect. The attempt fails, but the node may then accept the
+    /// next one.
+    /// </summary>
     private void Introduce(SimulatedPeer caller, SimulatedPeer called)
     {
         if (called.Handler is null || !caller.Wants(called.Id) || called.Wants(caller.Id) || caller == called)

@@ -66,13 +66,14 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     public int Lives { get; private set; }
 
     /// <summary>
-    /// The corruption that the current process may encounter: what was on disk at startup and not read then, plus what was
-    /// injected since.
+    /// The parts of the disk in which the current process may find injected corruption, whether it was present at startup or
+    /// injected since. Failures that it can cause are not violations.
     /// </summary>
-    public CorruptedParts Damaged { get; set; }
+    public CorruptedParts CorruptedParts { get; set; }
 
     /// <summary>
-    /// Whether a disk operation failed since the latest start began. This excuses a stop or a failed start of this process only.
+    /// Whether a disk operation has failed since the node's latest start began. If so, the checkers accept that this process
+    /// stops or fails to start.
     /// </summary>
     public bool HasFailed => DiskErrors > _errorsBefore;
 
@@ -82,7 +83,8 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     public bool HasFailedToRead => _pastReadErrors + _disk.ReadErrors > _readErrorsBefore;
 
     /// <summary>
-    /// Selects what happens when a disk error stops the node: if even, the machine loses power; otherwise the process dies.
+    /// The random value of the last injected disk error, which selects what happens when the error stops the node. If it is even,
+    /// the machine loses power; otherwise only the process dies.
     /// </summary>
     public ulong FailSalt { get; set; } = 1;
 
@@ -130,7 +132,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
         }
     }
 
-    /// <summary>Describes the loop that ran last.</summary>
+    /// <summary>A function that names the event loop that ran last on this node, for livelock reports.</summary>
     public Func<string> LastLoop => _lastLoop ??= () => $"the {_loops?.LastLoop} loop of node {id}";
 
     public bool IsRunning => Node is not null;
@@ -138,10 +140,13 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     /// <summary>The number of pages evicted from memory, across all restarts.</summary>
     public long Evictions => _pastEvictions + EvictionsOf(Node);
 
-    /// <summary>The number of loop slices and disk operations, across all restarts.</summary>
+    /// <summary>The number of loop iterations and disk operations, across all restarts.</summary>
     public long Events => _pastSlices + (_loops?.Slices ?? 0) + _pastOperations + _disk.Operations;
 
-    /// <summary>A hash of every slice and disk operation, including the written data.</summary>
+    /// <summary>
+    /// A hash of every loop iteration and disk operation of this node, including the written data. It is used to check that runs
+    /// are deterministic.
+    /// </summary>
     public ulong Digest => SplitMix64.Mix(_pastDigest ^ _disk.Digest ^ SplitMix64.Mix(_loops?.Digest ?? 0));
 
     /// <summary>Records a start and returns its sequence number.</summary>
@@ -149,7 +154,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     {
         _errorsBefore = DiskErrors;
         _readErrorsBefore = _pastReadErrors + _disk.ReadErrors;
-        Damaged = StoredCopies.CorruptionOn(_disk);
+        CorruptedParts = StoredCopies.CorruptionOn(_disk);
         return ++Lives;
     }
 

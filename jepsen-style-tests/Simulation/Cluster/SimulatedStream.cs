@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// One direction of a connection, using the real send queue, parser and joiner. Messages become frames in lanes, travel as
-/// chunks, arrive in pieces of any size and are reassembled.
+/// One direction of a simulated connection. It uses the real transport's send queue, frame parser and fragment joiner, so
+/// messages are framed, delivered in pieces of any size and reassembled as in production.
 /// </summary>
 internal sealed class SimulatedStream : IDisposable
 {
@@ -53,7 +53,10 @@ internal sealed class SimulatedStream : IDisposable
     /// <summary>The chunks in flight, in order.</summary>
     public Queue<InFlightBytes> InFlight { get; } = new();
 
-    /// <summary>The number of in-flight chunks that have reached a receiver that is not reading yet.</summary>
+    /// <summary>
+    /// The number of chunks in <see cref="InFlight"/> that are due but held back, because the receiver is paused or the path is
+    /// clogged.
+    /// </summary>
     public int Held { get; set; }
 
     public bool HasWaiting => _queue.QueuedBytes > 0;

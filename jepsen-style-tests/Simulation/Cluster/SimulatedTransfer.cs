@@ -22,7 +22,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     private SimulatedPeer? _sender;
     private string? _broken;
     private long _requestedBytes;
-    private long _carriedBytes; // the requested bytes delivered as of _carriedAt
+    private long _carriedBytes; // how many of the requested bytes had been delivered at time _carriedAt
     private long _carriedAt;
 
     public ReadOnlyMemory<byte> Info => _head!.Info;
@@ -70,8 +70,8 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     }
 
     /// <summary>
-    /// Runs the work once the bytes have been delivered and the delay has passed. Returns <paramref name="onTimeout"/> if the
-    /// path is stalled for too long.
+    /// Runs <c>work</c> once the transfer has delivered <c>carriedBytes</c> in total and a further delay has passed. Returns
+    /// <paramref name="onTimeout"/> instead if the path is stalled for too long.
     /// </summary>
     private Task<T> Later<T>(long microseconds, Func<T> work, T onTimeout, CancellationToken cancellation, long carriedBytes = 0)
     {
@@ -87,10 +87,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
         }
     }
 
-    /// <summary>
-    /// Runs the action once the bytes have been delivered. Bytes are delivered in order, and at full speed once the path has
-    /// healed.
-    /// </summary>
+    /// <summary>Runs the action once the transfer has delivered this many bytes in total at its simulated bandwidth.</summary>
     private void WhenCarried(long bytes, Action then)
     {
         Carry();
@@ -116,7 +113,7 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     {
         network.At(network.NowMicroseconds + microseconds, () =>
         {
-            // A dead receiver waits for nothing, and the sender sees the connection close.
+            // The receiver's process has ended, so drop the callback and close the sender's reader, as a closed connection would.
             if (receiver.IsGone)
             {
                 _reader?.Dispose();

@@ -75,7 +75,7 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Returns the status of the only token in a call.</summary>
+    /// <summary>Returns the per-lease status from the result of a call on a single lease, such as an ack.</summary>
     public static TokenStatus Status(in CommandOutcome outcome)
     {
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
@@ -85,7 +85,6 @@ internal static class TestCommands
         return row.Status;
     }
 
-    /// <summary>Returns the grants in a lease result.</summary>
     public static List<(JobId Job, ulong Fence, string Payload)> Grants(in CommandOutcome outcome)
     {
         var grants = new List<(JobId, ulong, string)>();

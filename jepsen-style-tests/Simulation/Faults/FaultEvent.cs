@@ -5,8 +5,8 @@ namespace RaftQueue.Simulation;
 /// <summary>One fault of a <see cref="FaultSchedule"/>.</summary>
 /// <remarks>
 /// <see cref="AtMs"/> is relative to the start of the run. <see cref="DurationMs"/> is how long the fault lasts; for a crash, the
-/// time until the node restarts. The meaning of <see cref="Amount"/> depends on the kind. All randomness within the fault, such
-/// as which sectors survive a power loss, comes from <see cref="Salt"/> alone.
+/// time until the node restarts. The meaning of <see cref="Amount"/> depends on the kind. <see cref="Salt"/> seeds all random
+/// choices within the fault, such as which sectors survive a power loss.
 /// </remarks>
 internal sealed record FaultEvent(
     long AtMs,

@@ -19,7 +19,8 @@ internal static class FaultGenerator
     private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.CorruptState)];
 
     /// <summary>
-    /// Generates schedules of at most FsCheck's size in fault sequences, placed anywhere in the run and sorted by time.
+    /// Generates fault schedules. Each consists of short fault sequences that start at random times in the run; FsCheck's size
+    /// parameter limits their number.
     /// </summary>
     public static Gen<FaultSchedule> Schedules(SeedPlan plan) =>
         from sequences in Gen.ListOf(
@@ -136,8 +137,9 @@ internal static class FaultGenerator
         );
 
     /// <summary>
-    /// Cuts the links from the first side to the second and, unless <paramref name="oneWay"/> is set, the reverse links. The
-    /// bridge, if it is a valid node, keeps all its links.
+    /// Returns the bit mask of cut links for a partition between the nodes in the bit set <c>side</c> and all others. If
+    /// <paramref name="oneWay"/> is set, only links from <c>side</c> are cut. The node <c>bridge</c>, if not negative, keeps all
+    /// its links.
     /// </summary>
     private static long CutLinks(SeedPlan plan, int side, bool oneWay, int bridge)
     {
@@ -161,8 +163,8 @@ internal static class FaultGenerator
     }
 
     /// <summary>
-    /// If two clocks are wrong, the second is only ever behind. If both were ahead and two other nodes were unreachable, the
-    /// median would be ahead too.
+    /// Generates a wall clock jump on one of the nodes whose clock may be wrong. Only the first of those clocks may jump ahead,
+    /// because two fast clocks could move the median, and thus cluster time, ahead while other nodes are unreachable.
     /// </summary>
     private static Gen<FaultEvent> JumpWall(SeedPlan plan) =>
         from node in Gen.Elements<int>(plan.SkewedClocks)

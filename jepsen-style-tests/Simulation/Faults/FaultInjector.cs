@@ -55,11 +55,12 @@ internal sealed class FaultInjector
     public CorruptionBudget Budget { get; }
 
     /// <summary>
-    /// Called for a node that is being stopped in the middle of a slice, while its state can still be inspected.
+    /// Called just before a node that failed in the middle of a loop iteration is crashed, so that checkers can still inspect its
+    /// state.
     /// </summary>
     public Action<SimulatedNode>? OnStopping { get; set; }
 
-    /// <summary>The time of the next event, in monotonic microseconds.</summary>
+    /// <summary>The time at which the next fault starts or ends, in monotonic microseconds.</summary>
     public long NextMicroseconds
     {
         get
@@ -69,17 +70,18 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>The number of injected faults of each kind.</summary>
     public IReadOnlyDictionary<FaultKind, int> Injected => _injected;
 
     public StartChecker Startup { get; }
 
     public DiskFaults Disks { get; }
 
-    /// <summary>The disks that were still corrupt when all faults healed.</summary>
+    /// <summary>The check of the nodes whose disks were still corrupt when all faults healed.</summary>
     public CorruptDiskScan CorruptDisks { get; }
 
-    /// <summary>The number of skipped faults of each kind.</summary>
+    /// <summary>
+    /// The number of scheduled faults of each kind that could not be injected, for example because their node was down.
+    /// </summary>
     public IReadOnlyDictionary<FaultKind, int> Skipped => _skipped;
 
     private long Now => _cluster.Clock.MonotonicMicroseconds;
@@ -169,8 +171,8 @@ internal sealed class FaultInjector
     }
 
     /// <summary>
-    /// Starts the healed nodes that are down. After <see cref="Heal"/>, call this repeatedly until it returns true, which means
-    /// that all of them are running and have noticed that their disks have space.
+    /// Starts the healed nodes that are down. Returns true once all healed nodes are running and none still considers its disk
+    /// full. Call this repeatedly after <see cref="Heal"/>.
     /// </summary>
     public bool StartHealed()
     {
@@ -193,15 +195,15 @@ internal sealed class FaultInjector
     public void RestoreMembers() => _members.Restore();
 
     /// <summary>
-    /// Clears the record of corruption once all nodes have healed and been checked, so that it no longer excuses any failure.
+    /// Clears the record of injected corruption once all nodes have healed and been checked, so that any later corruption error
+    /// counts as a violation.
     /// </summary>
     public void ClearCorruption()
     {
         foreach (SimulatedNode node in _cluster.Nodes)
-            node.Damaged = CorruptedParts.None;
+            node.CorruptedParts = CorruptedParts.None;
     }
 
-    /// <summary>Injects a permanent fault into a node.</summary>
     public void InjectPermanent(FaultKind kind, SimulatedNode node, ulong salt)
     {
         FaultEvent fault = new(0, kind, FaultTarget.Node(node.Id.Value), DurationMs: long.MaxValue / 4000, Salt: salt);
@@ -313,15 +315,16 @@ internal sealed class FaultInjector
     }
 
     /// <summary>
-    /// Returns whether a disk fault explains the exception: either an operation failed in this process, or the data was corrupted
-    /// earlier. An I/O error does not excuse later processes, which find only what a crash at that point would have left behind.
+    /// Returns whether an injected disk fault explains the exception: either an operation failed in this process, or the data was
+    /// corrupted earlier. An I/O error in an earlier process does not count, because it leaves the disk no worse than a crash
+    /// would.
     /// </summary>
     private static bool IsExplainedByDiskFault(SimulatedNode node, Exception exception) =>
         exception switch
         {
             DiskException => node.HasFailed,
-            StorageCorruptedException => node.Damaged.HasFlag(CorruptedParts.Log),
-            Pages.CheckpointCorruptedException => node.Damaged.HasFlag(CorruptedParts.Checkpoints),
+            StorageCorruptedException => node.CorruptedParts.HasFlag(CorruptedParts.Log),
+            Pages.CheckpointCorruptedException => node.CorruptedParts.HasFlag(CorruptedParts.Checkpoints),
             _ => false,
         };
 
@@ -411,7 +414,10 @@ internal sealed class FaultInjector
         });
     }
 
-    /// <summary>Erases a node's disk.</summary>
+    /// <summary>
+    /// Crashes a node, erases its disk and schedules its restart. Returns null on success, or the reason why the wipe is not
+    /// allowed now.
+    /// </summary>
     private string? Wipe(FaultEvent fault, SimulatedNode victim)
     {
         if (_stopping.ContainsKey(victim.Id))

@@ -6,7 +6,8 @@ namespace RaftQueue.Simulation;
 internal enum FaultKind
 {
     /// <summary>
-    /// Blocks all traffic to and from the node. For this and the other cuts, an odd salt also breaks the connections.
+    /// Blocks all traffic between the node and its peers. For this and the other kinds that block traffic, an odd
+    /// <c>FaultEvent.Salt</c> also breaks the connections.
     /// </summary>
     Isolate,
 
@@ -19,21 +20,24 @@ internal enum FaultKind
     /// <summary>Blocks traffic between two nodes in both directions.</summary>
     CutPair,
 
-    /// <summary>Blocks traffic from the node to the other node; the reverse direction stays open.</summary>
+    /// <summary>Blocks traffic from the node to <c>FaultEvent.Other</c>; the reverse direction stays open.</summary>
     CutOneWay,
 
     /// <summary>
-    /// Cuts the directed links encoded in the amount (see <see cref="NetworkFaults.Width"/>), to form halves, bridges or rings.
+    /// Cuts the directed links whose bits are set in <c>FaultEvent.Amount</c> (see <see cref="NetworkFaults.Width"/>), which can
+    /// express any network partition.
     /// </summary>
     Partition,
 
     /// <summary>Breaks the connection between two nodes and drops everything in flight. They may reconnect immediately.</summary>
     Disconnect,
 
-    /// <summary>Holds back all traffic from the node to the other node for a while, then delivers it.</summary>
+    /// <summary>
+    /// Holds back all traffic from the node to <c>FaultEvent.Other</c> for the fault's duration, then delivers it.
+    /// </summary>
     Clog,
 
-    /// <summary>Drops the node's outgoing consensus messages of the kind given by the amount.</summary>
+    /// <summary>Drops the node's outgoing consensus messages of one kind, given by <c>FaultEvent.Amount</c>.</summary>
     LoseMessages,
 
     /// <summary>Aborts checkpoint transfers from the node.</summary>
@@ -43,7 +47,8 @@ internal enum FaultKind
     CorruptTransfers,
 
     /// <summary>
-    /// Blocks traffic between the node and its clients, but not its peers. With an odd salt, client connections also break.
+    /// Blocks traffic between the node and its clients, but not its peers. If <c>FaultEvent.Salt</c> is odd, client connections
+    /// also break.
     /// </summary>
     CutClients,
 
@@ -51,8 +56,9 @@ internal enum FaultKind
     Die,
 
     /// <summary>
-    /// Cuts the machine's power, even if the node is not running: unsynced data is kept, lost or torn. With a nonzero amount the
-    /// peers are not notified, and their connections stay open but silent until the node returns.
+    /// Cuts the machine's power, even if the node is not running: unsynced data is kept, lost or torn. If
+    /// <c>FaultEvent.Amount</c> is not 0, the peers are not notified, and their connections stay open but silent until the node
+    /// returns.
     /// </summary>
     LosePower,
 
@@ -70,24 +76,31 @@ internal enum FaultKind
     /// <summary>Shuts the node down gracefully and restarts it.</summary>
     Stop,
 
-    /// <summary>Asks the leader of a shard (given by the amount) to transfer leadership to the other node.</summary>
+    /// <summary>
+    /// Asks the leader of shard <c>FaultEvent.Amount</c> to transfer leadership to the node <c>FaultEvent.Other</c>.
+    /// </summary>
     HandOver,
 
     /// <summary>
-    /// Asks the leader of a shard to remove the other node. See <see cref="MembershipFaults"/> for the meaning of the amount.
+    /// Asks the leader of a shard to remove the node <c>FaultEvent.Other</c>. See <see cref="MembershipFaults"/> for how the
+    /// shard is encoded.
     /// </summary>
     RemoveMember,
 
-    /// <summary>Asks the leader of a shard to add the other node as a learner.</summary>
+    /// <summary>Asks the leader of a shard to add the node <c>FaultEvent.Other</c> as a learner.</summary>
     AddLearner,
 
-    /// <summary>Asks the leader of a shard to promote the other node from learner to voter.</summary>
+    /// <summary>Asks the leader of a shard to promote the node <c>FaultEvent.Other</c> from learner to voter.</summary>
     PromoteLearner,
 
-    /// <summary>Offsets the node's wall clock from now on.</summary>
+    /// <summary>
+    /// Sets the node's wall clock to <c>FaultEvent.Amount</c> milliseconds ahead of the correct time (behind, if negative).
+    /// </summary>
     JumpWall,
 
-    /// <summary>Makes the node's monotonic clock run fast (or slow, if negative) by the amount, in parts per million.</summary>
+    /// <summary>
+    /// Makes the node's monotonic clock run fast (or slow, if negative) by <c>FaultEvent.Amount</c> parts per million.
+    /// </summary>
     DriftClock,
 
     /// <summary>Hangs the log writer in a disk operation.</summary>
@@ -98,13 +111,13 @@ internal enum FaultKind
     /// </summary>
     HangCheckpoint,
 
-    /// <summary>Makes every slice of the writing loops take the amount, in microseconds.</summary>
+    /// <summary>Makes every iteration of the loops that write to disk take <c>FaultEvent.Amount</c> microseconds.</summary>
     SlowDisk,
 
-    /// <summary>Hangs the loop that applies entries and serves reads, in the middle of a slice.</summary>
+    /// <summary>Hangs the loop that applies entries and serves reads, in the middle of an iteration.</summary>
     HangApply,
 
-    /// <summary>Makes every slice of the apply loop take the amount, in microseconds.</summary>
+    /// <summary>Makes every iteration of the apply loop take <c>FaultEvent.Amount</c> microseconds.</summary>
     SlowApply,
 
     /// <summary>An fsync fails (EIO), which must stop the node.</summary>
@@ -117,8 +130,8 @@ internal enum FaultKind
     FailRead,
 
     /// <summary>
-    /// Creating a file fails (EIO). As for all single-operation errors, the amount selects which of the next operations of that
-    /// kind fails.
+    /// Creating a file fails (EIO). As for all single-operation errors, <c>FaultEvent.Amount</c> is N if the Nth next operation
+    /// of that kind fails.
     /// </summary>
     FailCreate,
 
@@ -138,32 +151,35 @@ internal enum FaultKind
     FailSyncDirectory,
 
     /// <summary>
-    /// Every write and sync fails from now on (EIO); with an odd amount, so does every read. Later the device recovers or, if the
-    /// salt is odd and the guarantees cover the loss, is replaced by an empty one.
+    /// Every write and sync fails (EIO) for the fault's duration, and so does every read if <c>FaultEvent.Amount</c> is not 0.
+    /// Then the device recovers or, if <c>FaultEvent.Salt</c> is odd and the cluster can tolerate the loss, is replaced by an
+    /// empty one.
     /// </summary>
     BreakDisk,
 
-    /// <summary>Limits the disk to the amount, in bytes, for a while.</summary>
+    /// <summary>Leaves only <c>FaultEvent.Amount</c> bytes free on the disk for the fault's duration.</summary>
     FullDisk,
 
     /// <summary>Corrupts a log segment with a bit flip, a misdirected block or a lost write.</summary>
     CorruptLog,
 
-    /// <summary>Corrupts a shard's checkpoint file in the same ways. The amount selects the shard.</summary>
+    /// <summary>
+    /// Corrupts the checkpoint file of shard <c>FaultEvent.Amount</c> with a bit flip, a misdirected block or a lost write.
+    /// </summary>
     CorruptCheckpoint,
 
     /// <summary>Corrupts one copy of the hard state; see <see cref="DiskCorruptionKind"/>.</summary>
     CorruptHardState,
 
-    /// <summary>Flips a bit in one copy of the identity.</summary>
+    /// <summary>Flips a bit in one of the two copies of the node's identity file.</summary>
     CorruptIdentity,
 
     /// <summary>Erases everything the node has stored.</summary>
     Wipe,
 
     /// <summary>
-    /// Flips a bit in the node's in-memory state of a shard (given by the amount). After the duration, the leader proposes a
-    /// checkpoint position, which exposes the divergence.
+    /// Flips a bit in the node's in-memory state of shard <c>FaultEvent.Amount</c>. After the fault's duration, the leader is
+    /// made to start a checkpoint, at which the nodes compare state hashes and detect the divergence.
     /// </summary>
     CorruptState,
 }

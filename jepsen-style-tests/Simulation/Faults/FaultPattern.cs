@@ -14,8 +14,8 @@ internal enum FaultPattern
     Bridge,
 
     /// <summary>
-    /// Every node reaches a different majority. With three nodes the links are one-way; with five, each node sometimes reaches
-    /// only the next.
+    /// Arranges the nodes in a ring in which each reaches only its neighbors, so that every node sees a different majority. The
+    /// links are one-way with three nodes, and sometimes with five.
     /// </summary>
     Ring,
     Disconnect,
@@ -51,7 +51,7 @@ internal enum FaultPattern
     FullDisk,
 
     /// <summary>Corrupts data on disk, usually followed by a crash so that the node has to read that data.</summary>
-    Damage,
+    CorruptDisk,
     Wipe,
     HangApply,
     SlowApply,

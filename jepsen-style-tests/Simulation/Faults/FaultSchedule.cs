@@ -18,7 +18,6 @@ internal sealed record FaultSchedule(IReadOnlyList<FaultEvent> Events)
             .. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(FaultEvent.Parse),
         ]);
 
-    /// <summary>Returns a copy without the events at the given indexes.</summary>
     public FaultSchedule Without(IReadOnlySet<int> indexes) => new([.. Events.Where((_, index) => !indexes.Contains(index))]);
 
     public override string ToString() => string.Join('\n', Events);

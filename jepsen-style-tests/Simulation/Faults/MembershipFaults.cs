@@ -5,14 +5,14 @@ namespace RaftQueue.Simulation;
 
 /// <summary>
 /// Changes a shard's membership through its leader, as an operator would: removes a member, adds it back as a learner and
-/// promotes it. A majority of all nodes remain voters and most voters stay intact, because removing more is outside the
-/// guarantees.
+/// promotes it. A removal is skipped if it would leave too few voters, or too few with uncorrupted data, for the guarantees to
+/// apply.
 /// </summary>
 internal sealed class MembershipFaults(SimulatedCluster cluster, CorruptionBudget budget, Action<string> report)
 {
     /// <summary>
-    /// Returns null if the leader accepted the change, or else the reason. The amount is twice the shard number, plus 1 if the
-    /// learner is promoted automatically.
+    /// Proposes the fault's membership change on the leader. Returns null if it was accepted, or else the reason.
+    /// <c>FaultEvent.Amount</c> is twice the shard number, plus 1 if an added learner is promoted automatically.
     /// </summary>
     public string? Inject(FaultEvent fault, SimulatedNode leader)
     {
@@ -74,8 +74,8 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, CorruptionBudge
 
     private string? Propose(int shard, SimulatedNode leader, MembershipChange change, string what)
     {
-        // A paused leader would start the change only when it resumes. Until then it would be unknown which memberships need a
-        // majority.
+        // A paused leader would start the change only when it resumes, so the simulator could not know in the meantime which
+        // nodes form a quorum.
         if (leader.IsPaused)
             return $"{what}: node {leader.Id} is paused";
         MembershipChangeResult result = RaftOf(shard, leader)

@@ -3,12 +3,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Injects network faults between nodes.</summary>
 internal sealed class NetworkFaults(FaultContext context)
 {
     /// <summary>
-    /// In the amount of a <see cref="FaultKind.Partition"/>, bit from * Width + to (both zero-based) is set if that direction is
-    /// cut.
+    /// The row width of the bit matrix that describes a <see cref="FaultKind.Partition"/>. Bit <c>from * Width + to</c> of
+    /// <c>FaultEvent.Amount</c> is set if that direction is cut; nodes are counted from 0.
     /// </summary>
     public const int Width = 5;
 

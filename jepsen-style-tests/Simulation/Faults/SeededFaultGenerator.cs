@@ -157,7 +157,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
                 Add(FaultKind.Die, node, downMs);
                 AddPowerLoss(node, afterMs: OneIn(2) ? Below(downMs) : downMs + Below(300));
                 break;
-            case FaultPattern.Damage:
+            case FaultPattern.CorruptDisk:
                 AddCorruption();
                 break;
             case FaultPattern.PowerRound:
@@ -257,8 +257,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// Corrupts a node's state in the first half of the run, because an unresolved divergence lasts 30 s. The nodes that could
-    /// break the tie are usually down for longer than that.
+    /// Schedules a bit flip in one node's state, early in the run because the nodes wait 30 s for a divergence to be resolved.
+    /// Usually also kills the nodes that could break the tie for longer than that.
     /// </summary>
     private void AddStateCorruption()
     {
@@ -278,7 +278,10 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             Add(FaultKind.Die, FaultTarget.Node(((victim - 1 + i) % plan.Nodes) + 1), 36_000 + Below(12_000), afterMs: TriesMs);
     }
 
-    /// <summary>Some of these operations occur only while a node starts or initializes an empty directory.</summary>
+    /// <summary>
+    /// Schedules an error in a rarely used disk operation. Half of the time the node is restarted so that the error hits its
+    /// startup, because some of these operations occur only then.
+    /// </summary>
     private void AddRareDiskError()
     {
         FaultKind[] kinds =
@@ -305,7 +308,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// Each step is requested several times, because there may be no leader or another change may be in progress.
+    /// Schedules the removal of a member and its later return. Each step is requested several times, because there may be no
+    /// leader or another change may be in progress.
     /// </summary>
     private void AddMembershipChanges()
     {
@@ -333,7 +337,9 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             );
     }
 
-    /// <summary>The node's peers either see their connections close or notice nothing.</summary>
+    /// <summary>
+    /// Schedules a power loss. At random, the node's peers either see their connections close or notice nothing.
+    /// </summary>
     private void AddPowerLoss(FaultTarget node, long afterMs = 0) =>
         Add(FaultKind.LosePower, node, DownMs(), amount: Below(2), afterMs: afterMs);
 
@@ -368,12 +374,15 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// If two clocks are wrong, the second is only ever behind. If both were ahead and two other nodes were unreachable, the
-    /// median would be ahead too.
+    /// Returns the wall clock offset to use for a node. Only the first skewed clock may be ahead, because two fast clocks could
+    /// move the median, and thus cluster time, ahead while other nodes are unreachable.
     /// </summary>
     private long Allowed(FaultTarget wrong, long byMs) => wrong.Number == plan.SkewedClocks[0] ? byMs : -Math.Abs(byMs);
 
-    /// <summary>Only a minority's clocks may be wrong. With two of three, even the median would be wrong.</summary>
+    /// <summary>
+    /// A random node among those whose wall clock may be wrong. They are a minority, because cluster time follows the median
+    /// clock.
+    /// </summary>
     private FaultTarget SkewedClock => FaultTarget.Node(plan.SkewedClocks[(int)Below(plan.SkewedClocks.Count)]);
 
     private void AddPair(FaultKind kind, long durationMs, long amount = 0)

@@ -4,13 +4,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Directed fault scenarios, each designed to expose a particular mutant. The election timeout is 300 ms: a node that hears from
-/// no leader campaigns after 300 to 600 ms, and a leader that hears from no follower steps down after the same time.
+/// Scripted fault sequences, each designed to expose a particular mutant (a deliberate bug). Their timing assumes an election
+/// timeout of 300 ms: a node that hears from no leader campaigns after 300 to 600 ms, and a leader that hears from no follower
+/// steps down after the same time.
 /// </summary>
 internal static class DirectedScenarios
 {
     /// <summary>
-    /// An even salt, so that cuts leave connections open and nodes cannot detect them from a closed connection.
+    /// A <c>FaultEvent.Salt</c> that makes a network cut leave connections open (any even value does), so that nodes notice the
+    /// cut only through timeouts.
     /// </summary>
     private const ulong KeepConnections = 2;
 
@@ -37,8 +39,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Node 1's messages are dropped from 402 ms on, and earlier responses reach it late: node 2's just before it would step
-    /// down, and node 3's after another leader has been elected.
+    /// The leader, node 1, is cut off, but responses sent before the cut reach it late: node 2's just before it would step down,
+    /// and node 3's after another leader has been elected. Node 1 must not use them to confirm a read.
     /// </summary>
     public static FaultEvent[] ResponsesArriveLate(SplitMix64 random)
     {
@@ -53,7 +55,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Node 1 transfers leadership to node 3 but never learns that node 3 took over. Only node 2 keeps responding to node 1.
+    /// In a five-node cluster, node 1 transfers leadership to node 3 but never learns that node 3 took over. Only node 2 keeps
+    /// responding to node 1, which must not count those responses as a quorum for reads.
     /// </summary>
     public static FaultEvent[] OneFollowerStays(SplitMix64 random) =>
         [
@@ -95,15 +98,15 @@ internal static class DirectedScenarios
             new FaultEvent(400, FaultKind.LoseMessages, Node(1), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(400, FaultKind.LoseMessages, Node(2), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(wipedMs, FaultKind.Wipe, Node(2), DurationMs: 20),
-            // The corruption budget spares whichever node leads, because it alone has its latest entry.
+            // Try to wipe both nodes. The wipe of the new leader is skipped, because it alone has its latest entry.
             new FaultEvent(wipedMs + 1, FaultKind.Wipe, Node(1), DurationMs: 20),
             new FaultEvent(wipedMs + 55, FaultKind.Isolate, Leader, DurationMs: 700, Salt: KeepConnections),
         ];
     }
 
     /// <summary>
-    /// Node 5 returns empty and reaches only the leader, node 1, which adds it without a quorum. Meanwhile the other nodes
-    /// continue without both.
+    /// Node 5 restarts with an empty disk and reaches only the leader, node 1, which appends a membership change for it that
+    /// cannot commit. The other three nodes elect a new leader, whose log later overwrites that change.
     /// </summary>
     public static FaultEvent[] MembershipIsOverwritten(SplitMix64 random) =>
         [
@@ -112,7 +115,10 @@ internal static class DirectedScenarios
             .. Cut(398, 1_400 + random.NextBelow(300), [.. Pairs([1, 5], [2, 3, 4])]),
         ];
 
-    /// <summary>Node 3 returns empty. Once it has caught up with the leader, node 1, node 2 is isolated.</summary>
+    /// <summary>
+    /// Node 3 restarts with an empty disk. Node 2 is isolated just as the leader, node 1, makes node 3 a voter again, so the
+    /// joint membership has a majority of the new voters but not of the old ones.
+    /// </summary>
     public static FaultEvent[] NewVoterAndHalfAreAlone(SplitMix64 random) =>
         [
             .. LedBy(1),
@@ -138,8 +144,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Node 1 leads, is isolated and accepts many requests. It rejoins when the others have committed little and their leader has
-    /// just died.
+    /// The leader, node 1, is isolated and appends many entries that cannot commit. It rejoins just as the new leader dies, with
+    /// a longer log from an older term, and must not win the election.
     /// </summary>
     public static FaultEvent[] LongerTailReturns(SplitMix64 random)
     {
@@ -153,8 +159,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Node 1 leads and is isolated. Node 2 requests the vote of node 3, whose disk hangs. Node 3 dies, restarts and can reach
-    /// only node 1.
+    /// The leader, node 1, is isolated. Node 2 requests the vote of node 3, whose disk hangs. Node 3 then restarts and can reach
+    /// only node 1. If it had sent its vote before persisting it, it could now vote twice in one term.
     /// </summary>
     public static FaultEvent[] VoteIsForgotten(SplitMix64 random)
     {
@@ -181,8 +187,8 @@ internal static class DirectedScenarios
         ];
 
     /// <summary>
-    /// Node 5 returns empty. The leader commits the first phase of the membership change and the others learn of that, but it
-    /// dies before they receive the second phase. The next leader inherits an unfinished change.
+    /// Node 5 restarts with an empty disk, which starts a membership change. The leader commits the joint membership but dies
+    /// before the others receive the final one, so the next leader inherits an unfinished change.
     /// </summary>
     public static FaultEvent[] LeaderDiesInAChange(SplitMix64 random) =>
         [
@@ -220,7 +226,10 @@ internal static class DirectedScenarios
 
     private static FaultTarget Node(int number) => FaultTarget.Node(number);
 
-    /// <summary>Makes the node the leader from about 350 ms on, unless an earlier fault prevents it.</summary>
+    /// <summary>
+    /// Returns the leadership transfers that make the given node the leader by about 350 ms into the scenario, unless an earlier
+    /// fault prevents it.
+    /// </summary>
     private static FaultEvent[] LedBy(int number) =>
         [
             new FaultEvent(0, FaultKind.HandOver, Leader, Node(number)),

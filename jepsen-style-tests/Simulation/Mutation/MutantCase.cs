@@ -2,15 +2,14 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A mutant and the runs that should catch it.</summary>
-/// <param name="Mutation">The mutant.</param>
+/// <summary>A mutant (a deliberate bug) and the runs that should catch it.</summary>
 /// <param name="Expected">
 /// The finding that counts as catching it: P1 to P17, or part of the text of a server invariant. Null accepts any property or
 /// invariant.
 /// </param>
 /// <param name="Seeds">The maximum number of runs to try.</param>
 /// <param name="Shape">
-/// Builds the run for a seed, with biased fault rates or a directed schedule. The checkers are the same as for any run.
+/// Builds the run for a seed, with biased fault rates or a scripted schedule. The checkers are the same as for any run.
 /// </param>
 internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
 {

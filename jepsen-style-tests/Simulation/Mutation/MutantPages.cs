@@ -15,7 +15,7 @@ internal static class MutantPages
         new(Mutant.SuperblockBeforePages, "P10", 60, VeryBig(Rounds(3, 6, 2_000, PowerFailsWhileTheLogHangs))),
         new(Mutant.SlotReusedUnderReader, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 16_000, NodeLosesEverything)), 100)),
         new(Mutant.PagesOfAnotherIndex, "P10", 60, SlowTransfers(VeryBig(Rounds(3, 2, 8_000, TransfersBreak)))),
-        new(Mutant.VoteFloorLost, "P10", 25, Often(Damage, Die)),
+        new(Mutant.VoteFloorLost, "P10", 25, Often(CorruptDisk, Die)),
         new(Mutant.LocalByteInRootPage, "P10", 10, Often(Die)),
         new(Mutant.LocalByteInJobPage, "P10", 10, Often(Die)),
     ];
@@ -59,6 +59,9 @@ internal static class MutantPages
         seed =>
         {
             RunCase run = shape(seed);
-            return run with { Plan = run.Plan with { Weather = run.Plan.Weather with { TransferBytesPerMs = bytesPerMs } } };
+            return run with
+            {
+                Plan = run.Plan with { NetworkConditions = run.Plan.NetworkConditions with { TransferBytesPerMs = bytesPerMs } },
+            };
         };
 }

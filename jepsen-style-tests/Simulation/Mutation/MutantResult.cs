@@ -1,12 +1,12 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>The result for one mutant.</summary>
-/// <param name="Case">The mutant and its runs.</param>
+/// <summary>The result of trying to catch one mutant.</summary>
 /// <param name="Finding">The expected finding, or null if no run produced it.</param>
 /// <param name="Properties">All properties violated by the run that caught the mutant, or the other findings if none did.</param>
 /// <param name="Seeds">The number of runs executed.</param>
-/// <param name="Control">How the catching run fails without the mutant; null if it passes.</param>
-/// <param name="Seconds">The elapsed time.</param>
+/// <param name="Control">
+/// The failure of the same run without the mutant, which would make the catch a false alarm; null if that run passes.
+/// </param>
 internal sealed record MutantResult(
     MutantCase Case,
     Finding? Finding,

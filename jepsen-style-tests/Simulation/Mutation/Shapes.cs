@@ -23,7 +23,7 @@ internal static class Shapes
                 FaultGapMs = gapMs,
                 Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
                 SkewedClocks = [1],
-                Weather =
+                NetworkConditions =
                     seed % 2 == 0
                         ? new NetworkConditions()
                         : new NetworkConditions
@@ -37,8 +37,8 @@ internal static class Shapes
         };
 
     /// <summary>
-    /// Builds a run with rounds of a scripted fault sequence. Times, and salts that are 0, are generated separately for each
-    /// round.
+    /// Builds a run that repeats a scripted fault sequence every <c>roundMs</c>. Each round has its own random timing, and new
+    /// salts for the faults that do not specify one.
     /// </summary>
     public static Func<ulong, RunCase> Rounds(int nodes, int rounds, long roundMs, Func<SplitMix64, FaultEvent[]> draw) =>
         seed =>
@@ -66,14 +66,14 @@ internal static class Shapes
                 Plan = run.Plan with
                 {
                     DurationMs = 1_500 + (rounds * roundMs),
-                    Weather = new NetworkConditions(),
+                    NetworkConditions = new NetworkConditions(),
                     HealsMajorityFirst = false,
                 },
                 Schedule = new FaultSchedule([.. events.OrderBy(fault => fault.AtMs)]),
             };
         };
 
-    /// <summary>Leaders fail one after the other and come back.</summary>
+    /// <summary>Returns one round's fault: the current leader dies or is isolated, and returns within a second.</summary>
     public static FaultEvent[] LeadersFail(SplitMix64 random) =>
         [
             new FaultEvent(
@@ -85,7 +85,7 @@ internal static class Shapes
             ),
         ];
 
-    /// <summary>Isolates a follower for so long that the log entries it needs are released.</summary>
+    /// <summary>Isolates a random node for so long that the leader discards the log entries that it needs.</summary>
     public static FaultEvent[] FollowerIsAwayForLong(SplitMix64 random) =>
         [new FaultEvent(0, FaultKind.Isolate, FaultTarget.Node(1 + (int)random.NextBelow(3)), DurationMs: 5_000)];
 
@@ -98,7 +98,7 @@ internal static class Shapes
             {
                 Plan = run.Plan with
                 {
-                    Weather = new NetworkConditions { LatePerMille = 300, LateMs = 20 },
+                    NetworkConditions = new NetworkConditions { LatePerMille = 300, LateMs = 20 },
                     CorruptsState = false,
                 },
                 Workload = run.Workload with { TakesBackups = true, Queues = 5 },
@@ -131,7 +131,10 @@ internal static class Shapes
             return run with { Plan = run.Plan with { HealsMajorityFirst = true } };
         };
 
-    /// <summary>Adds a majority-only phase in which the other nodes can send but never receive.</summary>
+    /// <summary>
+    /// Adds a final phase in which a bare majority must make progress while the other nodes can send messages but never receive
+    /// any.
+    /// </summary>
     public static Func<ulong, RunCase> MinorityStaysDeaf(Func<ulong, RunCase> shape) =>
         seed =>
         {
@@ -195,7 +198,7 @@ internal static class Shapes
             {
                 Plan = run.Plan with
                 {
-                    Weather = new NetworkConditions { ReplayPercent = 50, OvertakenPercent = 30 },
+                    NetworkConditions = new NetworkConditions { ReplayPercent = 50, OvertakenPercent = 30 },
                 },
             };
         };
@@ -225,7 +228,7 @@ internal static class Shapes
             {
                 Plan = run.Plan with
                 {
-                    Weather = new NetworkConditions { LatePerMille = 60, LateMs = 900 },
+                    NetworkConditions = new NetworkConditions { LatePerMille = 60, LateMs = 900 },
                 },
             };
         };

@@ -16,7 +16,9 @@ internal static class ShrinkProof
 
     private const int MaxShrinkingRuns = 400;
 
-    /// <summary>One mutant that any workload exposes, and one that needs a precisely timed crash.</summary>
+    /// <summary>
+    /// The mutants whose failures are shrunk: one that any workload exposes, and one that needs a precisely timed crash.
+    /// </summary>
     private static readonly Mutant[] TestedMutants = [Mutant.WallClockStamps, Mutant.AcknowledgedBeforeSync];
 
     /// <summary>Returns the numbers of mutants for which the proof passed and failed.</summary>

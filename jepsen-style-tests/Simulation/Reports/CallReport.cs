@@ -11,7 +11,7 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class CallReport
 {
-    /// <summary>The largest number of client calls that is still readable as a whole.</summary>
+    /// <summary>If a run has at most this many client calls, the report lists all of them.</summary>
     private const int FewCalls = 40;
 
     private const int MaxNamed = 30;
@@ -53,7 +53,7 @@ internal sealed class CallReport
     /// <summary>The selected calls, in invocation order.</summary>
     public IReadOnlyList<Operation> Calls { get; }
 
-    /// <summary>The time at which the last named call returned, or null if none returned.</summary>
+    /// <summary>The time at which the last of the calls named in the findings returned, or null if none returned.</summary>
     public long? EndedMicroseconds { get; }
 
     /// <summary>

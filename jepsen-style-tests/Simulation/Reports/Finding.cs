@@ -25,7 +25,8 @@ internal sealed record Finding(string Property, string Message, string Location)
     public bool IsInvariant => Property == InvariantName;
 
     /// <summary>
-    /// Whether this violates a guaranteed property or a server invariant. A plain crash does not count as detection by a checker.
+    /// Whether this violates a guaranteed property (P1 to P17) or a server invariant, as opposed to being an unexpected
+    /// exception. Only such findings count as catching a mutant.
     /// </summary>
     public bool IsNamed => IsInvariant || (Property.Length is 2 or 3 && Property[0] == 'P' && char.IsAsciiDigit(Property[1]));
 

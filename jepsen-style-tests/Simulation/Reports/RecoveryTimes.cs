@@ -6,8 +6,8 @@ internal sealed class RecoveryTimes
     private const int HighestShown = 5;
 
     /// <summary>
-    /// The time until a queue enqueued, leased and finished a job through a majority while the other nodes stayed broken. Each
-    /// further queue is timed from the previous one.
+    /// For each queue, the time it took to enqueue, lease and finish a job while only a bare majority of the nodes had healed.
+    /// Each queue is timed from the end of the previous one.
     /// </summary>
     public List<long> MajorityMs { get; } = [];
 

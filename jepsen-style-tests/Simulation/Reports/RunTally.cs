@@ -6,18 +6,26 @@ namespace RaftQueue.Simulation;
 /// <summary>Coverage counters that show what the runs actually checked. Not thread-safe.</summary>
 internal sealed class RunTally
 {
-    /// <summary>The key in <see cref="Majority"/> for runs in which progress was required.</summary>
+    /// <summary>
+    /// The key in <see cref="Majority"/> that counts the runs in which the check of a bare majority's progress was carried out
+    /// rather than skipped.
+    /// </summary>
     public const string MajorityMade = "made";
 
     public int Runs { get; private set; } = 1;
 
-    /// <summary>Restarts after faults that were checked against everything the node had stored.</summary>
+    /// <summary>
+    /// The number of restarts after which the node's recovered data was checked against what it had stored before.
+    /// </summary>
     public int StartsChecked { get; private set; }
 
-    /// <summary>The checked restarts that happened on a corrupted disk.</summary>
+    /// <summary>The number of checked restarts that happened on a corrupted disk.</summary>
     public int StartsCorrupted { get; private set; }
 
-    /// <summary>Restarts that were not checked because the log was corrupted in two places.</summary>
+    /// <summary>
+    /// The number of restarts that were not checked because the log was corrupted in two places, which a node cannot always
+    /// detect.
+    /// </summary>
     public int StartsUnchecked { get; private set; }
 
     /// <summary>Failed starts, by cause.</summary>
@@ -29,22 +37,22 @@ internal sealed class RunTally
     /// <summary>Corrupted copies of the hard state, by kind of corruption.</summary>
     public SortedDictionary<string, int> HardStates { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Node processes that ended and were restarted.</summary>
+    /// <summary>The number of node processes that ended and were restarted.</summary>
     public int LivesEnded { get; set; }
 
-    /// <summary>The ended processes whose last step was not observed.</summary>
+    /// <summary>
+    /// The number of node processes that ended before the checkers could observe their last step. It should be 0.
+    /// </summary>
     public int LivesUnseen { get; set; }
 
-    /// <summary>The effects of the network conditions on messages.</summary>
-    public NetworkEffectTally Weather { get; } = new();
+    public NetworkEffectTally NetworkEffects { get; } = new();
 
-    /// <summary>Runs that acknowledged entries once they were written, before they were synced.</summary>
+    /// <summary>The number of runs in quorum-memory mode, in which nodes acknowledge entries before syncing them.</summary>
     public int RunsFromMemory { get; set; }
 
-    /// <summary>Power losses in those runs that lost entries.</summary>
+    /// <summary>The number of power losses in quorum-memory runs that hit a node with unsynced log entries.</summary>
     public int TailsLost { get; set; }
 
-    /// <summary>Pages evicted from memory.</summary>
     public long Evictions { get; set; }
 
     /// <summary>Runs that evicted at least one page.</summary>
@@ -53,13 +61,19 @@ internal sealed class RunTally
     /// <summary>Runs whose plan requires a bare majority to make progress before everything heals.</summary>
     public int MajorityWanted { get; private set; }
 
-    /// <summary>How often the majority made progress, and how often the check was skipped for each reason.</summary>
+    /// <summary>
+    /// The outcomes of the check that a bare majority makes progress while the other nodes stay broken: how often it was carried
+    /// out, and how often it was skipped for each reason.
+    /// </summary>
     public SortedDictionary<string, int> Majority { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Client calls made during the majority-only phase.</summary>
+    /// <summary>The number of client calls made while only a bare majority of the nodes had healed.</summary>
     public long CallsDuringMajority { get; set; }
 
-    /// <summary>The outcomes of the per-queue checks in the majority-only phase, including skipped checks.</summary>
+    /// <summary>
+    /// The outcomes of the per-queue progress checks made while only a bare majority of the nodes had healed, including skipped
+    /// checks.
+    /// </summary>
     public SortedDictionary<string, int> Queues { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Runs in which a bit flipped in a node's state and all nodes converged again.</summary>
@@ -71,16 +85,18 @@ internal sealed class RunTally
     /// <summary>Nodes that stopped and replayed the log because no majority could decide which state was correct.</summary>
     public int NodesReplayed { get; set; }
 
-    /// <summary>The outcomes of new jobs, and of full states, after everything had healed.</summary>
+    /// <summary>
+    /// Counts, by description, the outcomes of the checks made after all faults had healed, such as new jobs, waiting requests
+    /// and restored backups.
+    /// </summary>
     public SortedDictionary<string, int> Healed { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Calls that succeeded, by kind, whether or not the client received the response.</summary>
     public SortedDictionary<string, int> Accepted { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The effects of manual retries and bulk changes, according to the model.</summary>
+    /// <summary>Counts the jobs that manual retries and bulk changes affected, according to the reference model.</summary>
     public ModelCoverage Steered { get; } = new();
 
-    /// <summary>Creates an empty tally for summing many runs.</summary>
     public static RunTally Empty() => new() { Runs = 0 };
 
     public void WantsMajority() => MajorityWanted++;
@@ -110,7 +126,7 @@ internal sealed class RunTally
             Count(StartsThatFailed, why, times);
         foreach ((string way, int times) in run.HardStates)
             Count(HardStates, way, times);
-        Weather.Add(run.Weather);
+        NetworkEffects.Add(run.NetworkEffects);
         RunsFromMemory += run.RunsFromMemory;
         TailsLost += run.TailsLost;
         LivesEnded += run.LivesEnded;
@@ -137,7 +153,7 @@ internal sealed class RunTally
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"messages affected by network conditions: {Weather}, of {Runs}\n"
+            $"messages affected by network conditions: {NetworkEffects}, of {Runs}\n"
                 + $"accepted: {Join(Accepted)}\n"
                 + $"jobs affected by retries and bulk changes: {Steered}\n"
                 + $"node processes: {LivesEnded} ended, {LivesUnseen} with an unobserved last step\n"

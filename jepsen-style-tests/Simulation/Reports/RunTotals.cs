@@ -28,7 +28,7 @@ internal sealed class RunTotals
 
     public double SimulatedHours { get; private set; }
 
-    /// <summary>The simulated hours before everything healed.</summary>
+    /// <summary>The simulated hours during which faults were active, excluding the final healing and checking phases.</summary>
     public double FaultHours { get; private set; }
 
     public long Events { get; private set; }
@@ -40,10 +40,9 @@ internal sealed class RunTotals
 
     public RecoveryTimes Times { get; } = new();
 
-    /// <summary>The coverage counters.</summary>
     public RunTally Tally { get; } = RunTally.Empty();
 
-    /// <summary>How often more work was due than one entry may process.</summary>
+    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
     public ModelBacklog Behind { get; } = new();
 
     public void Add(SeedOutcome outcome)
@@ -80,8 +79,8 @@ internal sealed class RunTotals
     }
 
     /// <summary>
-    /// Returns a failure if, over many runs, fewer than half required progress from a bare majority, which means that something
-    /// suppresses the check. Otherwise returns null.
+    /// Guards against the check of a bare majority's progress being skipped unnoticed. Returns a failure message if there were
+    /// many runs and fewer than half of them carried out the check; otherwise null.
     /// </summary>
     public string? CheckMajorityCoverage()
     {

@@ -24,14 +24,12 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
     /// <summary>All violated properties, in the order they were found.</summary>
     public string Properties => string.Join(' ', Findings.Select(finding => finding.Property).Distinct());
 
-    /// <summary>Executes the run on the current thread.</summary>
     public static RunVerdict Of(RunCase run)
     {
         using SeedRun prepared = run.Prepare();
         return Of(prepared);
     }
 
-    /// <summary>Executes a prepared run.</summary>
     public static RunVerdict Of(SeedRun prepared)
     {
         prepared.Run();
@@ -46,8 +44,8 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
         };
 
     /// <summary>
-    /// Returns the text that follows the first headline: the other headlines, the calls, the recent events, and each finding with
-    /// its stack trace.
+    /// Returns the body of the failure report, to be printed after <see cref="Headline"/>: the other findings' headlines, the
+    /// related calls, the recent events, and each finding with its stack trace.
     /// </summary>
     public string Describe() =>
         string.Join(

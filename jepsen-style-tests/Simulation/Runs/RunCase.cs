@@ -16,10 +16,8 @@ internal sealed record RunCase(ulong Seed, SeedPlan Plan, Workload Workload, Fau
         Converters = { new JsonStringEnumConverter(), new ScheduleLines() },
     };
 
-    /// <summary>Generates the run of a seed.</summary>
     public static RunCase Draw(ulong seed) => Draw(seed, SeedPlan.Draw(new RandomStreams(seed)));
 
-    /// <summary>Generates the run of a seed for the given plan.</summary>
     public static RunCase Draw(ulong seed, SeedPlan plan)
     {
         var streams = new RandomStreams(seed);

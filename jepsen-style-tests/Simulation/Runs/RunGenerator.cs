@@ -12,12 +12,11 @@ internal static class RunGenerator
 {
     private const int MiB = 1024 * 1024;
 
-    /// <summary>Generates an arbitrary run.</summary>
     public static Gen<RunCase> Runs() =>
         from seed in Gen.Choose(1, int.MaxValue)
         from shape in Shapes()
         from network in Networks()
-        from plan in WithLimits(shape with { Weather = network })
+        from plan in WithLimits(shape with { NetworkConditions = network })
         from load in Workloads(plan)
         from faults in FaultGenerator.Schedules(plan)
         select new RunCase((ulong)seed, plan, load, faults);
@@ -36,7 +35,7 @@ internal static class RunGenerator
             Nodes = nodes,
             Shards = shards,
             DurationMs = durationMs,
-            Weather = new NetworkConditions(),
+            NetworkConditions = new NetworkConditions(),
             FaultGapMs = durationMs,
             Weights = [], // faults are generated individually
             ResidentPages = pages,
@@ -44,7 +43,9 @@ internal static class RunGenerator
             SkewedClocks = skewedClocks,
         };
 
-    /// <summary>Picks a minority of the nodes.</summary>
+    /// <summary>
+    /// Picks the nodes whose wall clocks may be wrong. They must be a minority, because cluster time follows the median clock.
+    /// </summary>
     private static Gen<int[]> SkewedClocks(int nodes) =>
         from order in Gen.Shuffle(Enumerable.Range(1, nodes))
         from count in Gen.Choose(1, (nodes - 1) / 2)
@@ -76,7 +77,7 @@ internal static class RunGenerator
         from bytes in Limit(2_000, 500_000, (int)plan.MaxPendingBytes)
         from waiters in Limit(1, 3, plan.MaxLeaseWaiters)
         from reads in Limit(1, 2, plan.MaxOpenReads)
-        // A 1 MiB append plus its last entry must fit.
+        // The send queue must have space for the largest append message: 1 MiB plus one more entry.
         from queued in Limit(5 * MiB / 2, 10 * MiB, (int)plan.MaxQueuedBytes)
         select plan with
         {
@@ -163,7 +164,9 @@ internal static class RunGenerator
     private static Gen<int> Percent(int max) =>
         Gen.Frequency((4, Gen.Constant(0)), (3, Gen.Choose(1, 10)), (1, Gen.Choose(1, max)));
 
-    /// <summary>Generates a low limit in one run of six.</summary>
+    /// <summary>
+    /// Generates a value for a limit: the default in five runs of six, and otherwise a low value from the given range.
+    /// </summary>
     private static Gen<int> Limit(int min, int max, int usual) =>
         Gen.Frequency((5, Gen.Constant(usual)), (1, Gen.Choose(min, max)));
 

@@ -7,17 +7,20 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Jobs that are still blocked when everything else has been drained.</summary>
+/// <summary>
+/// The part of the final phase that handles jobs that still wait for a dependency when all other jobs have finished.
+/// </summary>
 internal sealed partial class SeedEnd
 {
     /// <summary>
-    /// All jobs at the time the cluster first became idle. P15 checks that each blocked job has a reason to be blocked.
+    /// A snapshot of all jobs when the drain first ran out of work. The dependency checker (P15) uses it to verify that each
+    /// blocked job had a reason to be blocked.
     /// </summary>
     private Dictionary<JobId, JobSnapshot>? _idleJobs;
 
     /// <summary>
-    /// A job that was retried while its dependency is dead stays blocked until an operator acts. Cancels such jobs, and returns
-    /// whether there were any.
+    /// Cancels the jobs that still wait for a dependency, and returns whether there were any. Such jobs are legitimate: one that
+    /// was retried while its dependency is dead stays blocked until an operator acts.
     /// </summary>
     private bool CancelBlockedJobs()
     {
@@ -37,8 +40,8 @@ internal sealed partial class SeedEnd
     }
 
     /// <summary>
-    /// Reads each shard from the node with the highest applied index. No time passes, so the result is a consistent cut across
-    /// all shards.
+    /// Returns the jobs of all shards that match the filter, reading each shard from the node with the highest applied index. No
+    /// virtual time passes, so the result is consistent across shards.
     /// </summary>
     private List<(JobId Id, JobSnapshot State)> FindJobs(ModelFilter filter)
     {

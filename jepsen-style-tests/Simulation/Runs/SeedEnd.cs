@@ -30,17 +30,18 @@ internal sealed partial class SeedEnd(
     private readonly Dictionary<int, Dictionary<JobId, JobSnapshot>> _finalJobs = [];
     private readonly List<LogIndex> _ends = [];
 
-    // queues that rejected a job because the state was full
+    // The queues that rejected a job because their shard had reached its size limit.
     private readonly SortedSet<string> _rejected = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// How late jobs became ready, in milliseconds of cluster time: for all jobs, and for those due after healing. Set by
-    /// <see cref="RunCheckers"/>.
+    /// How long after their due time jobs became ready, in milliseconds of cluster time: for all jobs, and for those due after
+    /// the faults healed. Set by <see cref="RunCheckers"/>.
     /// </summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; private set; } = ([], []);
 
     /// <summary>
-    /// How often more work was due than one entry may process, according to the model. Set by <see cref="RunCheckers"/>.
+    /// Counts how often more timers were due than one log entry may fire, according to the reference model. Set by
+    /// <see cref="RunCheckers"/>.
     /// </summary>
     public ModelBacklog Behind { get; } = new();
 
@@ -50,11 +51,15 @@ internal sealed partial class SeedEnd(
     public (long HealedNs, long RecoveryNs)? Recovery { get; set; }
 
     /// <summary>
-    /// When the last fault ended, in Unix milliseconds of true time. From then on every node is able to release leases.
+    /// When the cluster had recovered from all faults, in Unix milliseconds. From then on, a node has no excuse for failing to
+    /// release a lease that was granted after its client had gone.
     /// </summary>
     public long HealedMs { get; set; } = long.MaxValue;
 
-    /// <summary>P11: every node accepts new jobs for every queue, or reports that there is no capacity.</summary>
+    /// <summary>
+    /// Checks that every node accepts a new job for every queue, or rejects it only for lack of capacity (liveness, property
+    /// P11).
+    /// </summary>
     public void ProbeEveryNode()
     {
         foreach (SimulatedNode node in cluster.Nodes)
@@ -132,8 +137,8 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Leases and acks until every job is finished. Jobs that still wait for a dependency are then recorded for P15 and
-    /// cancelled. P11: no lease request returns empty while jobs are ready.
+    /// Leases and acks until every job is finished. Jobs that still wait for a dependency are then recorded for the dependency
+    /// checker and cancelled. Fails if a lease request returns empty while jobs are ready (property P11).
     /// </summary>
     public void Drain()
     {
@@ -180,7 +185,9 @@ internal sealed partial class SeedEnd(
     private bool HasPendingWork() =>
         cluster.Nodes.Any(node => node.Node!.Parts.Applies.Any(shard => shard.Store.HasMessages || shard.Store.HasDueWork));
 
-    /// <summary>Records the final state of every node.</summary>
+    /// <summary>
+    /// Waits until all nodes have the same state, compares their pages, and records their jobs for the checkers.
+    /// </summary>
     public void RecordFinalState()
     {
         for (int shard = 0; shard < workload.Shards; shard++)
@@ -252,8 +259,8 @@ internal sealed partial class SeedEnd(
         Math.Max(0, watch.LagMs(shard.Shard, new LogIndex(index.Value - 1)) - watch.LagMs(shard.Shard, index));
 
     /// <summary>
-    /// Returns whether the process that received the call has exited, so that it cannot release a lease granted later. After
-    /// healing this is the only valid excuse, because no more processes exit and every node reaches a leader.
+    /// Returns whether the process that received the call has exited. After the faults have healed, this is the only accepted
+    /// reason for a node not to release a lease that was granted after its client had gone.
     /// </summary>
     private bool HasEnded(Operation call) => cluster[call.Node].Lives > call.Life;
 
@@ -261,7 +268,7 @@ internal sealed partial class SeedEnd(
     {
         LogIndex[] known = [.. Enumerable.Range(0, workload.Shards).Select(watch.CommittedTo)];
         LogIndex[] ends = ended ? [.. _ends] : known;
-        // A watch that stopped observing may have missed committed entries.
+        // If the cluster watch stopped checking a node, it may have missed committed entries, and the log cannot be replayed.
         if (watch.IsIncomplete && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second)))
             return null;
         return GroundTruth.Replay(
@@ -383,8 +390,8 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// P11: a state that was full accepts jobs again as soon as it has space. Finished jobs free space when they expire, but jobs
-    /// that outlive the queue's retention, such as dead jobs, may keep the state full.
+    /// Checks that a shard that had reached its size limit accepts jobs again once finished jobs have expired (property P11). The
+    /// check is skipped if jobs with a longer retention, such as dead jobs, keep the shard full.
     /// </summary>
     private void RequireSpaceRecovered(string queue)
     {
@@ -414,8 +421,8 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Applies the store's rule (docs/consistency.md: above the high-water mark). Any node will do, because all have the same
-    /// state.
+    /// Returns whether the queue's shard has more pages than its high-water mark, so that it rejects new jobs (see
+    /// docs/consistency.md). Any node can be inspected, because all have the same state.
     /// </summary>
     private bool IsStateFull(string queue)
     {
@@ -453,7 +460,8 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Returns whether the state machine itself rejected the enqueue for lack of capacity, so that every node agrees.
+    /// Returns whether an enqueue was committed and then rejected by the state machine, because its shard had reached the limit
+    /// on its size or on the number of queues.
     /// </summary>
     public static bool IsFull(Operation enqueue) =>
         enqueue is { End: OperationEnd.Applied, Code: ResultCode.StateFull or ResultCode.TooManyQueues };
@@ -476,8 +484,8 @@ internal sealed partial class SeedEnd(
         );
         if (!read.Decided)
         {
-            // A long-polling read that a client abandoned keeps its permit until its wait expires. The drain has its own
-            // deadline.
+            // The read was rejected, probably because abandoned long polls still use up the node's read limit. Report unfinished
+            // work so that the caller retries.
             cluster.RunFor(100);
             return (1, 0);
         }

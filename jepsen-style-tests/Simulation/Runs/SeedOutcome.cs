@@ -3,11 +3,11 @@ using RaftQueue.Checkers.Model;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The outcome of one seed.</summary>
+/// <summary>The result and statistics of one simulated run.</summary>
 /// <param name="Failure">
 /// Null if all properties held; otherwise the violated properties, the observations and the timeline.
 /// </param>
-/// <param name="Pages">The page comparisons at equal indexes.</param>
+/// <param name="Pages">How often the nodes' state pages were compared with each other.</param>
 /// <param name="Hash">A hash of all events, which is the same for every run of the seed.</param>
 internal sealed record SeedOutcome(
     ulong Seed,
@@ -22,21 +22,22 @@ internal sealed record SeedOutcome(
     IReadOnlyDictionary<string, int> Refusals
 )
 {
-    /// <summary>Simulated time until everything healed.</summary>
+    /// <summary>The simulated seconds from the start of the run until all faults were healed.</summary>
     public required double FaultSeconds { get; init; }
 
     public required RecoveryTimes Times { get; init; }
 
-    /// <summary>How late jobs became ready, in milliseconds: for all jobs, and for those due after healing.</summary>
+    /// <summary>
+    /// How long after their due time jobs became ready, in milliseconds: for all jobs, and for those due after the faults healed.
+    /// </summary>
     public required (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; init; }
 
-    /// <summary>The coverage counters.</summary>
     public required RunTally Tally { get; init; }
 
     /// <summary>Whether FsCheck generated the run.</summary>
     public bool IsProperty { get; init; }
 
-    /// <summary>How often more work was due than one entry may process.</summary>
+    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
     public required ModelBacklog Behind { get; init; }
 
     public bool Passed => Failure is null;

@@ -8,7 +8,10 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed record SeedPlan
 {
-    /// <summary>Holds a 1 MiB append plus its last entry. With less, a lagging follower could never catch up.</summary>
+    /// <summary>
+    /// The smallest send queue limit that a plan may use. It must hold the largest append message (1 MiB plus one more entry), or
+    /// a lagging follower could never catch up.
+    /// </summary>
     private const long MinQueuedBytes = 2_500_000;
 
     private const int MinResidentPages = PageStore.MinResidentPages;
@@ -25,7 +28,7 @@ internal sealed record SeedPlan
     /// <summary>The length of the fault phase, excluding healing and draining.</summary>
     public required long DurationMs { get; init; }
 
-    public required NetworkConditions Weather { get; init; }
+    public required NetworkConditions NetworkConditions { get; init; }
 
     public required long FaultGapMs { get; init; }
 
@@ -37,7 +40,7 @@ internal sealed record SeedPlan
     /// <summary>The maximum number of client requests in flight on a node; more are rejected.</summary>
     public int MaxPendingRequests { get; init; } = 16_384;
 
-    /// <summary>The maximum total size of their bodies.</summary>
+    /// <summary>The maximum total body size of the client requests in flight on a node.</summary>
     public long MaxPendingBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The maximum number of lease requests waiting on a shard's leader.</summary>
@@ -50,20 +53,27 @@ internal sealed record SeedPlan
     public long MaxQueuedBytes { get; init; } = 32L * 1024 * 1024;
 
     /// <summary>
-    /// Whether entries are acknowledged before they are synced. Power losses are then limited to those that this mode tolerates.
+    /// Whether the cluster uses quorum-memory durability, which acknowledges entries before they are synced. Power losses are
+    /// then limited to those that this mode tolerates.
     /// </summary>
     public bool RepliesFromMemory { get; init; }
 
-    /// <summary>Whether a bare majority must make progress before everything heals.</summary>
+    /// <summary>
+    /// Whether the run first heals only a bare majority of the nodes and requires them to make progress, before it heals the
+    /// rest.
+    /// </summary>
     public required bool HealsMajorityFirst { get; init; }
 
-    /// <summary>The permanent fault of the nodes outside that majority; null picks one at random for each node.</summary>
+    /// <summary>
+    /// The fault that the unhealed nodes keep while only a majority is healed (see <see cref="HealsMajorityFirst"/>); null picks
+    /// one at random for each node.
+    /// </summary>
     public FaultKind? Affliction { get; init; }
 
     /// <summary>
-    /// The minority of nodes whose wall clocks may be wrong individually; with more, the median of a majority could be wrong too.
-    /// In a five-node cluster, the second of them is only ever behind. All clocks may also be set back together
-    /// (<see cref="FaultPattern.SetWalls"/>), which cannot make anything happen early.
+    /// The ids of the nodes whose wall clocks may be wrong. They are a minority, because cluster time follows the median clock,
+    /// and only the first may be ahead. Separately, all clocks may be set back together (<see cref="FaultPattern.SetWalls"/>),
+    /// which cannot make any job run early.
     /// </summary>
     public required IReadOnlyList<int> SkewedClocks { get; init; }
 
@@ -93,7 +103,7 @@ internal sealed record SeedPlan
             Nodes = nodes,
             Shards = OneIn(3) ? 3 : 1,
             DurationMs = 40_000 + random.NextBelow(25_000),
-            Weather = DrawNetworkConditions(streams.Open("weather")) with
+            NetworkConditions = DrawNetworkConditions(streams.Open("weather")) with
             {
                 TransferBytesPerMs = DrawTransferSpeed(streams.Open("transfers")),
             },
@@ -106,11 +116,13 @@ internal sealed record SeedPlan
         };
     }
 
-    /// <summary>Returns the minimum if the state is capped so low that it would otherwise fit in memory entirely.</summary>
+    /// <summary>
+    /// Returns the number of pages per shard to keep in memory. If the workload caps the state's size, this is the minimum
+    /// allowed, so that pages are still evicted.
+    /// </summary>
     public int ResidentPagesFor(Workload workload) =>
         workload.Settings.StateHighWaterPages > 0 ? MinResidentPages : ResidentPages;
 
-    /// <summary>Generates the workload for this plan.</summary>
     public Workload DrawWorkload(RandomStreams streams) => Workload.Draw(Shards, streams);
 
     public override string ToString() =>
@@ -118,7 +130,7 @@ internal sealed record SeedPlan
         + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
         + $"reads, {MaxQueuedBytes} bytes per connection, "
         + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
-        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{Weather}, "
+        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{NetworkConditions}, "
         + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
 
@@ -130,7 +142,9 @@ internal sealed record SeedPlan
             : [first, 1 + ((first + (int)random.NextBelow(nodes - 1)) % nodes)];
     }
 
-    /// <summary>Picks a fault rate, from one or two per run to several per second.</summary>
+    /// <summary>
+    /// Picks the average time between faults in milliseconds, so that runs range from one or two faults to several per second.
+    /// </summary>
     private static long DrawGap(SplitMix64 random) =>
         random.NextBelow(8) switch
         {
@@ -139,7 +153,10 @@ internal sealed record SeedPlan
             _ => 300 + random.NextBelow(4_000),
         };
 
-    /// <summary>In some runs a checkpoint transfer is so slow that the sender writes newer checkpoints in the meantime.</summary>
+    /// <summary>
+    /// Picks the bandwidth of checkpoint transfers in bytes per millisecond, or 0 for unlimited. In one run of four it is so low
+    /// that the sender writes newer checkpoints during a transfer.
+    /// </summary>
     private static long DrawTransferSpeed(SplitMix64 random) => random.NextBelow(4) == 0 ? 300 + random.NextBelow(3_000) : 0;
 
     private static NetworkConditions DrawNetworkConditions(SplitMix64 random)
@@ -157,7 +174,9 @@ internal sealed record SeedPlan
         };
     }
 
-    /// <summary>Each seed disables about half of the patterns.</summary>
+    /// <summary>
+    /// Picks the relative frequency of a fault pattern in this run. About half of the patterns get 0 and never occur.
+    /// </summary>
     private static int Weight(FaultPattern pattern, RandomStreams streams)
     {
         SplitMix64 random = streams.Open("weight", (long)pattern);

@@ -10,7 +10,9 @@ internal sealed partial class SeedRun
 {
     private const long CalmMs = 3_000;
     private const long HourMs = 3_600_000;
-    private const long FullMicroseconds = 7_000_000; // less than every bound in this class
+
+    // how long to wait for a full shard to free space; below the recovery limits
+    private const long FullMicroseconds = 7_000_000;
     private const int MaxCallAttempts = 200; // attempts per call while the node is overloaded
     private const long CallTimeoutMs = 14_000; // a request's deadline plus a lease request's wait
     private const long MaxLostMicroseconds = 900_000_000;
@@ -19,24 +21,28 @@ internal sealed partial class SeedRun
     private const long MajorityMs = 10_000;
 
     /// <summary>
-    /// The number of new terms allowed during the calm period, because leaders are still being balanced across nodes.
+    /// The number of elections per shard allowed while leaders are expected to be stable. It is not 0, because leadership is
+    /// still being balanced across nodes.
     /// </summary>
     private const long CalmTerms = 4;
 
-    /// <summary>The time spent on calls with an unknown outcome while messages are being lost.</summary>
+    /// <summary>
+    /// The time that the current progress check spent on calls that got no outcome on a lossy network. It does not count against
+    /// the check's time limit.
+    /// </summary>
     private long _lostMicroseconds;
 
     /// <summary>
-    /// The duration of the longest other call. One call may have been sent to a leader that had just failed, and have waited for
-    /// its deadline.
+    /// The duration of the longest call in the current progress check, other than those lost by the network. It does not count
+    /// against the time limit, because one call may go to a leader that has just failed and wait for its deadline.
     /// </summary>
     private long _longestMicroseconds;
 
     /// <summary>
-    /// P11: heals and connects one majority of nodes with intact disks, which is also a majority of every membership that any
-    /// node has. The other nodes stay broken or get worse. Every queue must enqueue, lease and finish a job through that majority
-    /// in bounded time. This need not work through each of its nodes: if the others follow a leader outside the majority, a node
-    /// that cannot reach this leader knows of none.
+    /// Checks that a bare majority makes progress (property P11). Heals just enough nodes with intact disks to form a quorum in
+    /// every known membership, and leaves the others broken. Every queue must then enqueue, lease and finish a job in bounded
+    /// time through at least one healed node. Not every healed node has to succeed, because it may be unable to reach a leader
+    /// outside the majority.
     /// </summary>
     private void RequireMajorityProgress(SplitMix64 random)
     {
@@ -45,7 +51,7 @@ internal sealed partial class SeedRun
         _clientsContinue = false;
     }
 
-    /// <summary>Lets the clients continue through any node that accepts their calls. The calls are checked as usual.</summary>
+    /// <summary>Lets the regular clients keep making calls while only a majority is healed, and counts those calls.</summary>
     private void RunClientsDuringMajority()
     {
         int before = History.Operations.Count;
@@ -54,7 +60,10 @@ internal sealed partial class SeedRun
         Tally.CallsDuringMajority += History.Operations.Count - before;
     }
 
-    /// <summary>Returns the tally key: either that progress was made, or why the check was skipped.</summary>
+    /// <summary>
+    /// Runs the check that a bare majority makes progress. Returns the key under which <c>RunTally.Majority</c> counts the
+    /// outcome: success, or the reason why the check was skipped.
+    /// </summary>
     private string TryRequireMajorityProgress(SplitMix64 random)
     {
         // Resolving a divergence needs the state hash of one more node, which may be a node that stays down.
@@ -102,7 +111,10 @@ internal sealed partial class SeedRun
         return RunTally.MajorityMade;
     }
 
-    /// <summary>P11: a node that is partitioned in either direction does not depose one leader after another.</summary>
+    /// <summary>
+    /// Checks that leadership is stable among the healed nodes, so that an unhealed, partly connected node cannot depose one
+    /// leader after another (property P11).
+    /// </summary>
     private void RequireStableLeaders(IReadOnlyList<SimulatedNode> healed)
     {
         long[] before = Terms(healed);
@@ -141,16 +153,17 @@ internal sealed partial class SeedRun
         ulong salt = random.NextUInt64();
         if (Plan.Affliction is { } fixedKind)
             _faults.InjectPermanent(fixedKind, node, salt);
-        // The extra choice leaves the node as it is.
+        // If the random number is past the end of the list, the node gets no additional fault.
         else if (drawn < kinds.Length)
             _faults.InjectPermanent(kinds[drawn], node, salt);
     }
 
     /// <summary>
-    /// Requires that a job is enqueued, leased and finished. A full state accepts no job, but its existing jobs must still be
-    /// leased and finished until there is space. A queue that would exceed the queue limit is skipped.
+    /// Requires that a job of the queue is enqueued, leased and finished within the recovery time limit. If the shard is full and
+    /// rejects the enqueue, an existing job must be leased and finished instead. A queue that would exceed the queue limit is
+    /// skipped.
     /// </summary>
-    /// <returns>Whether progress was shown, and the tally key of the outcome.</returns>
+    /// <returns>Whether progress was shown, and a description of the outcome for the coverage counters.</returns>
     private (bool IsShown, string What) RequireProgress(string queue, Func<SimulatedNode> next, long since)
     {
         bool isLossy = _cluster.Network.Conditions.LossPercent > 0;
@@ -159,8 +172,8 @@ internal sealed partial class SeedRun
         bool isEmpty = false;
         while (true)
         {
-            // The state is full of finished jobs that are retained beyond this phase. Both the rejection and the empty lease were
-            // committed.
+            // No progress is possible: the shard is full of finished jobs that are retained beyond this phase. The cluster is
+            // still live, because it committed the rejected enqueue and the empty lease.
             if (isEmpty && Now - since >= FullMicroseconds)
                 return (false, "skipped: the state is full and no job is left to finish");
             long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
@@ -217,8 +230,8 @@ internal sealed partial class SeedRun
     }
 
     /// <summary>
-    /// Uses the newest membership on any running node. A node that was removed from a shard learns neither its leader nor the
-    /// outcome of requests that it forwarded earlier.
+    /// Returns whether the node is a voter of the shard in the newest membership on any running node. A removed node cannot be
+    /// expected to serve calls, because it learns neither the leader nor the outcome of forwarded requests.
     /// </summary>
     private bool IsMember(SimulatedNode node, ShardId shard)
     {
@@ -240,8 +253,8 @@ internal sealed partial class SeedRun
         ];
 
     /// <summary>
-    /// Retries a call for a while if the node is overloaded. When competing with busy clients, restarting the three-call sequence
-    /// after every rejection might never succeed. Returns false if the node went down before it responded.
+    /// Makes a call, retrying while the node is overloaded. Returns false if the node went down before it responded. Each call is
+    /// retried on its own, because restarting the whole enqueue, lease and ack sequence might never succeed against busy clients.
     /// </summary>
     private bool TryCall(Node node, Func<(Operation Operation, byte[] Body)> next, out Operation operation)
     {

@@ -6,15 +6,17 @@ namespace RaftQueue.Simulation;
 internal sealed partial class SeedRun
 {
     /// <summary>
-    /// An unresolved divergence lasts 30 s. Then nodes restart and compare states, and the last one may need a checkpoint.
+    /// The time limit for all nodes to converge after a bit flip. It allows for 30 s of unresolved divergence, a restart, another
+    /// comparison of states and a checkpoint transfer.
     /// </summary>
     private const long SettleMs = 120_000;
 
     private const long CheckpointIntervalMicroseconds = 2_000_000;
 
     /// <summary>
-    /// P10, P11: once all nodes are back, they converge on the state that the log produces, with no intervention other than
-    /// restarting nodes that stop. Checkpoint positions are forced because there is no load.
+    /// Heals all faults and requires that every node converges on the state that the log produces, with no intervention other
+    /// than restarting nodes that stop (properties P10 and P11). Nodes compare states at checkpoints, which are forced here
+    /// because there is no load.
     /// </summary>
     private void SettleStates()
     {

@@ -1,6 +1,5 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>Builds the failure report of a run.</summary>
 internal sealed partial class SeedRun
 {
     /// <summary>Describes the current state, and the timeline around the calls that the first finding mentions.</summary>

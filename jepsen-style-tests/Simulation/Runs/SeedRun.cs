@@ -12,7 +12,7 @@ internal sealed partial class SeedRun : IDisposable
 
     /// <summary>The time limit for each step of recovery after the faults end. The longest in 5,600 runs was 5.6 s.</summary>
     private const long RecoveryMs = 10_000;
-    private const long LossyRecoveryMs = 20_000; // if messages to an unhealed leader are lost; the longest was 7.9 s
+    private const long LossyRecoveryMs = 20_000; // the limit on a lossy network; the longest observed was 7.9 s
 
     /// <summary>The time limit for the first response after healing. The first call may have to wait for its deadline.</summary>
     private const long FirstResponseMs = 15_000;
@@ -29,7 +29,6 @@ internal sealed partial class SeedRun : IDisposable
     private readonly RandomStreams _streams;
     private bool _clientsContinue;
 
-    /// <summary>Creates the run that the seed generates.</summary>
     public SeedRun(ulong seed)
         : this(seed, SeedPlan.Draw(new RandomStreams(seed))) { }
 
@@ -72,7 +71,7 @@ internal sealed partial class SeedRun : IDisposable
                 .Select(fault => Math.Abs(fault.Amount))
                 .Append(0)
                 .Max(),
-            MaxMessageDelayMs = plan.Weather.MaxDelayMs(),
+            MaxMessageDelayMs = plan.NetworkConditions.MaxDelayMs(),
         };
         _faults = new FaultInjector(_cluster, schedule, History, _watch.Disks, plan.Shards);
         _faults.OnStopping = _watch.OnStopping;
@@ -99,17 +98,18 @@ internal sealed partial class SeedRun : IDisposable
 
     public History History { get; }
 
-    /// <summary>The violations found in the run.</summary>
     public Findings Findings { get; }
 
     public int Faults => _faults.Injected.Values.Sum();
 
     public RecoveryTimes Times { get; } = new();
 
-    /// <summary>How late jobs became ready, in milliseconds: for all jobs, and for those due after healing.</summary>
+    /// <summary>
+    /// How long after their due time jobs became ready, in milliseconds: for all jobs, and for those due after the faults healed.
+    /// </summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs => _end.LateMs;
 
-    /// <summary>How often more work was due than one entry may process.</summary>
+    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
     public ModelBacklog Behind => _end.Behind;
 
     public IReadOnlyDictionary<FaultKind, int> FaultsInjected => _faults.Injected;
@@ -117,10 +117,8 @@ internal sealed partial class SeedRun : IDisposable
     /// <summary>Faults that were skipped because they were impossible when due.</summary>
     public IReadOnlyDictionary<FaultKind, int> FaultsSkipped => _faults.Skipped;
 
-    /// <summary>The number of failed disk operations.</summary>
     public long DiskErrors => _cluster.Nodes.Sum(node => node.DiskErrors);
 
-    /// <summary>The coverage counters.</summary>
     public RunTally Tally { get; } = new();
 
     /// <summary>
@@ -137,10 +135,13 @@ internal sealed partial class SeedRun : IDisposable
         }
     }
 
-    /// <summary>A hash of all events: frames, slices, disk operations, calls and faults.</summary>
+    /// <summary>
+    /// A hash of all network traffic, loop iterations, disk operations, calls and faults. Equal hashes show that a run was
+    /// reproduced exactly.
+    /// </summary>
     public ulong Hash => SplitMix64.Mix(History.EventHash ^ _cluster.Digest);
 
-    /// <summary>The number of loop slices, disk operations, network chunks and calls.</summary>
+    /// <summary>The total number of loop iterations, disk operations, network writes and client calls.</summary>
     public long Events => _cluster.Events + History.Operations.Count;
 
     public double SimulatedSeconds => (Now - _startedAt) / 1e6;
@@ -164,7 +165,7 @@ internal sealed partial class SeedRun : IDisposable
         Tally.LivesEnded = _watch.LivesEnded;
         Tally.LivesUnseen = _watch.LivesUnseen;
         Tally.Record(_faults.Startup, _faults.CorruptDisks, _faults.Disks);
-        Tally.Weather.Add(_cluster.Network.Effects);
+        Tally.NetworkEffects.Add(_cluster.Network.Effects);
         Tally.RunsFromMemory = Plan.RepliesFromMemory ? 1 : 0;
         Tally.TailsLost = _faults.Budget.TailsLost;
         Tally.Evictions = _cluster.Nodes.Sum(node => node.Evictions);
@@ -179,7 +180,7 @@ internal sealed partial class SeedRun : IDisposable
     {
         _cluster.AfterStep = () =>
         {
-            // A node that stopped gracefully has released all the state that could be inspected.
+            // Mark gracefully stopped nodes as down first, because they have released the state that the watch would inspect.
             _faults.ReapStopped();
             // Observe before a fault takes a node down, and again after a node starts.
             _watch.AfterStep();
@@ -190,7 +191,7 @@ internal sealed partial class SeedRun : IDisposable
             if (_clientsContinue)
                 RunClientsDuringMajority();
         };
-        _cluster.Network.Conditions = Plan.Weather;
+        _cluster.Network.Conditions = Plan.NetworkConditions;
         _cluster.StartAll();
         RunFaultPhase();
         if (Plan.HealsMajorityFirst)
@@ -227,7 +228,10 @@ internal sealed partial class SeedRun : IDisposable
         _backups?.Leave();
     }
 
-    /// <summary>P11: within bounded time, every node is running, knows a leader, is a voter and accepts jobs.</summary>
+    /// <summary>
+    /// Heals all faults and requires that, within bounded time, every node is running, knows a leader, is a voter and accepts
+    /// jobs (property P11).
+    /// </summary>
     private void Heal()
     {
         long since = Now;
@@ -268,7 +272,10 @@ internal sealed partial class SeedRun : IDisposable
         _end.LiftLimits();
     }
 
-    /// <summary>P11: requires the condition to hold within the time limit for one step of recovery.</summary>
+    /// <summary>
+    /// Advances time until the condition holds, and reports a liveness violation (P11) if that takes longer than
+    /// <see cref="RecoveryMs"/>.
+    /// </summary>
     private void RequireEventually(Func<bool> isDone, string what)
     {
         long since = Now;

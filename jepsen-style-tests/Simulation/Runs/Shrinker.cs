@@ -86,10 +86,10 @@ internal static class Shrinker
             {
                 Plan = plan with { HealsMajorityFirst = false },
             };
-        foreach (NetworkConditions network in Calmer(plan.Weather))
+        foreach (NetworkConditions network in Calmer(plan.NetworkConditions))
             yield return run with
             {
-                Plan = plan with { Weather = network },
+                Plan = plan with { NetworkConditions = network },
             };
     }
 
@@ -213,7 +213,9 @@ internal static class Shrinker
 
     private static FaultTarget First(FaultTarget target) => target.IsLeader ? FaultTarget.LeaderOf(0) : target;
 
-    /// <summary>Drops the events that target removed nodes.</summary>
+    /// <summary>
+    /// Reduces the run to three nodes, and drops the faults that target other nodes or that three nodes cannot tolerate.
+    /// </summary>
     private static RunCase WithThreeNodes(RunCase run) =>
         run with
         {
@@ -235,7 +237,10 @@ internal static class Shrinker
 
     private static bool Exists(FaultTarget target) => target.IsLeader || target.Number <= 3;
 
-    /// <summary>Only one of three wall clocks may be ahead.</summary>
+    /// <summary>
+    /// Returns whether a fault is still within the fault model once the run has three nodes, of which only one may have a wall
+    /// clock that is ahead.
+    /// </summary>
     private static bool IsAllowed(RunCase run, FaultEvent fault) =>
         fault.Kind != FaultKind.JumpWall
         || fault.Amount <= 0

@@ -18,12 +18,12 @@ namespace RaftQueue.Simulation;
 /// </remarks>
 internal sealed class ClusterWatch
 {
-    /// <summary>How far rounding to milliseconds may move a timestamp ahead.</summary>
+    /// <summary>How far an entry's timestamp may be ahead of real time because of rounding to milliseconds.</summary>
     public const long StampToleranceMs = 2;
 
     /// <summary>
-    /// The maximum age of a leader's samples of other clocks (see LeaderClock). Since the sample, the leader's own clock has
-    /// advanced at its own rate.
+    /// The maximum age of a leader's samples of other nodes' clocks (see LeaderClock). It bounds how much error a drifting clock
+    /// can add to cluster time.
     /// </summary>
     private const long OldestSampleMs = 11_000;
 
@@ -60,14 +60,13 @@ internal sealed class ClusterWatch
     /// <summary>The total number of committed entries.</summary>
     public int Entries => _committed.Sum(log => log.Count);
 
-    /// <summary>Compares the nodes' pages at equal indexes.</summary>
     public PageWatch Pages { get; }
 
-    /// <summary>Checks the nodes' durability claims against their disks.</summary>
     public DiskWatch Disks { get; }
 
     /// <summary>
-    /// Whether checking of some node was cut short, so that more entries may be committed than the watch knows.
+    /// Whether a violation interrupted the check of some node, so that entries may have been committed that the watch did not
+    /// record.
     /// </summary>
     public bool IsIncomplete { get; private set; }
 
@@ -75,8 +74,8 @@ internal sealed class ClusterWatch
     public int LivesEnded { get; private set; }
 
     /// <summary>
-    /// The number of ended processes whose last step was not checked, because they shut down gracefully or a disk error stopped
-    /// them in the middle of a slice of the replica or apply loop.
+    /// The number of ended processes whose last step could not be checked, because they shut down gracefully or a disk error
+    /// stopped them in the middle of an iteration of the replica or apply loop.
     /// </summary>
     public int LivesUnseen { get; private set; }
 
@@ -93,9 +92,8 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Checks the last step of a node that is stopping in the middle of a slice. This is possible only if a disk loop was
-    /// running, because those loops do not touch the replica and apply state, which is inconsistent in the middle of its own
-    /// slices.
+    /// Checks the last step of a node that fails in the middle of a loop iteration. The check is skipped unless it was a disk
+    /// loop, because an interrupted replica or apply loop leaves its state inconsistent.
     /// </summary>
     public void OnStopping(SimulatedNode node)
     {
@@ -126,7 +124,7 @@ internal sealed class ClusterWatch
         set => _time.LateMs = value;
     }
 
-    /// <summary>How far drifting clocks may move cluster time ahead.</summary>
+    /// <summary>How far clock drift may move cluster time ahead of real time, in milliseconds.</summary>
     private long AheadMs => MaxDriftPpm * OldestSampleMs / 1_000_000;
 
     /// <summary>Returns the index through which all committed entries are known.</summary>
@@ -141,7 +139,10 @@ internal sealed class ClusterWatch
             LivesUnseen++;
     }
 
-    /// <summary>Returns null if there is nothing to check, because a node is unchanged if none of its loops has run.</summary>
+    /// <summary>
+    /// Returns the observation record of the node's current process, or null if the node needs no check because none of its loops
+    /// has run since the last one or it already has too many findings.
+    /// </summary>
     private ObservedProcess? ProcessOf(SimulatedNode simulated, Node node)
     {
         if (!_processes.TryGetValue(simulated.Id, out ObservedProcess? process) || process.Node != node)
@@ -177,7 +178,7 @@ internal sealed class ClusterWatch
         }
         catch (Exception exception)
             when (exception is StorageCorruptedException or RaftQueue.Pages.CheckpointCorruptedException
-                && node.Damaged != CorruptedParts.None
+                && node.CorruptedParts != CorruptedParts.None
             )
         {
             _cluster.AddToTimeline($"could not inspect node {node.Id}: {exception.Message}");
@@ -243,11 +244,14 @@ internal sealed class ClusterWatch
             Pages.Applied(id, replica, applied.Index);
     }
 
-    /// <summary>Checks a leader's election and commits.</summary>
+    /// <summary>
+    /// Checks that a leader was elected by a quorum and has all committed entries, and that a quorum stored each entry that it
+    /// commits.
+    /// </summary>
     /// <remarks>
-    /// A term has only one leader, so whatever a node commits in a term that it has led, it committed by counting replicas. This
-    /// holds even if that commit removed it from leadership. If the term started in this step, it holds only for a commit that
-    /// ends with an entry of the term.
+    /// Commits are checked in any term that the node has led, even if the commit removed it from leadership. In the step in which
+    /// it was elected, only a commit of an entry of the new term is checked, because the node may have learned an earlier one as
+    /// a follower.
     /// </remarks>
     private void CheckLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
@@ -335,8 +339,8 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Checks leader completeness. Because of log matching, it is enough to check the newest entry known to have been committed
-    /// in an earlier term.
+    /// Checks that a new leader has every committed entry (Raft's leader completeness). Because of log matching, it is enough to
+    /// check the newest entry committed in an earlier term.
     /// </summary>
     private void CheckComplete(NodeId id, ShardId shard, Term term, ReplicaView view)
     {
@@ -361,7 +365,10 @@ internal sealed class ClusterWatch
         }
     }
 
-    /// <summary>A node must have persisted the term and vote of every message that it sends.</summary>
+    /// <summary>
+    /// Checks that the sender has persisted the term and vote of every Raft message in a frame, and records votes and
+    /// acknowledgements for the quorum checks.
+    /// </summary>
     private void CheckSentMessages(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
         // Skip large non-urgent frames, which carry entries. The messages of interest are in urgent or small frames.
@@ -399,8 +406,8 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Returns the node's durable index, or null if the node has since moved to another term, in which its log may have been
-    /// truncated.
+    /// Returns the durable index of a message's sender, or null if the sender is no longer in the message's term, because its log
+    /// may have been truncated since.
     /// </summary>
     private long? DurableOf(NodeId from, Message message) =>
         _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term
@@ -418,7 +425,7 @@ internal sealed class ClusterWatch
 
         public long SlicesSeen { get; set; } = -1;
 
-        /// <summary>The number of slices of the checkpoint loop that have been observed.</summary>
+        /// <summary>The number of iterations that the checkpoint loop had run at the last check.</summary>
         public long CheckpointSlicesSeen { get; set; } = -1;
 
         public int Findings { get; set; }

@@ -9,11 +9,11 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// P10 for disks: checks what a node considers durable against its simulated disk instead of trusting the node.
+/// Checks what a node considers durable against what its simulated disk would keep after a power loss (property P10).
 /// </summary>
 /// <remarks>
-/// Entries that count as durable must be on the medium. So must a term and a vote before they are sent to any node, and
-/// everything that a superblock references before the superblock is written. Stored data must still be present after a restart.
+/// Entries that count as durable must be synced. So must a term and a vote before they are sent to any node, and every page that
+/// a checkpoint's superblock references before the superblock is written. Stored data must still be present after a restart.
 /// docs/formats.md describes the file layout.
 /// </remarks>
 internal sealed class DiskWatch
@@ -64,7 +64,7 @@ internal sealed class DiskWatch
         RecordStored(node, running, grew);
     }
 
-    /// <summary>Checks that the term of a message, and its vote if any, are on the sender's medium.</summary>
+    /// <summary>Checks that the sender of a message has synced its term, and its vote if any, to disk.</summary>
     public void OnMessageSent(NodeId from, Incarnation incarnation, ShardId shard, Term term, NodeId vote)
     {
         if (!_sentHardStates.TryGetValue((incarnation, shard), out (Term Term, NodeId Vote) known))
@@ -147,7 +147,10 @@ internal sealed class DiskWatch
         };
     }
 
-    /// <summary>Checks that newly durable entries are on the medium. Returns whether the log contains any such entry.</summary>
+    /// <summary>
+    /// Checks that the newest entries after <c>from</c> through <c>to</c>, which the node considers durable, are synced to disk.
+    /// Returns whether the log still holds any of them.
+    /// </summary>
     private static bool CheckEntries(SimulatedNode node, Node running, ShardId shard, LogIndex from, LogIndex to)
     {
         bool found = false;
@@ -168,8 +171,8 @@ internal sealed class DiskWatch
     }
 
     /// <summary>
-    /// Records the entries that every later start must either find or report as corrupt: those before a sync mark, and those
-    /// before a durable batch, whose header marks them as synced.
+    /// Records the entries that the node must either recover or report as corrupt at every later start. These are the entries
+    /// followed on disk by proof that they were synced: a sync mark record, or the header of a later durable batch.
     /// </summary>
     private void RecordStored(SimulatedNode node, Node running, bool grew)
     {
@@ -200,7 +203,7 @@ internal sealed class DiskWatch
             return;
         _newest[file] = newest;
         string path = running.Parts.Shared.Options.DataDirectory + $"/shard-{shard.Value}/checkpoint";
-        if (!_unsyncedAtSuperblock.TryGetValue((node.Id, path, newest.Place), out IReadOnlySet<long>? unsynced))
+        if (!_unsyncedAtSuperblock.TryGetValue((node.Id, path, newest.SuperblockSlot), out IReadOnlySet<long>? unsynced))
             return;
         long? missing = unsynced.Where(page => newest.Map.Contains((uint)page)).Select(page => (long?)page).FirstOrDefault();
         Require.That(
@@ -213,6 +216,9 @@ internal sealed class DiskWatch
     /// <summary>The most recent observation of a replica.</summary>
     /// <param name="Replica">The replica of the node's current process.</param>
     /// <param name="Durable">The durable index at the last observation.</param>
-    /// <param name="Before">The durable index when a batch was previously seen to become durable.</param>
+    /// <param name="Before">
+    /// The durable index before the latest batch became durable. That batch's header proves that the entries up to this index
+    /// were synced.
+    /// </param>
     private readonly record struct Seen(ShardReplica Replica, LogIndex Durable, LogIndex Before);
 }

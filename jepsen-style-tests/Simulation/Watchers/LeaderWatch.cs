@@ -13,24 +13,28 @@ namespace RaftQueue.Simulation;
 internal sealed class LeaderWatch(SimulatedCluster cluster)
 {
     /// <summary>
-    /// One election timeout (or the time for news of another leader to arrive), plus the next housekeeping round.
+    /// How long a stalled leader may take to step down: one election timeout (or the time for news of another leader to arrive),
+    /// plus the time until its next periodic check.
     /// </summary>
     private const long MaxStuckMs = 300 + 100;
 
     private const long MaxLateMs = 200;
 
-    /// <summary>Requests that finish work are still admitted when new work is rejected.</summary>
+    /// <summary>
+    /// A node may have this multiple of <c>MaxPendingRequests</c> in flight, because requests that finish work have their own
+    /// budget in addition to that for new work.
+    /// </summary>
     private const int CapacityFactor = 2;
 
     /// <summary>
-    /// The pages by which the state may exceed its high-water mark, for the largest batches of several clients and for work on
-    /// existing jobs.
+    /// The number of pages by which a shard's state may exceed its size limit, because a large batch may be admitted just below
+    /// the limit and work on existing jobs is never rejected.
     /// </summary>
     private const long PageAllowance = 400;
 
     /// <summary>
-    /// The allowance above the key limit. It covers requests made before the first leader wrote the settings to the log, and
-    /// purges, bulk changes and messages from other shards, which are always accepted.
+    /// The number of idempotency keys by which a shard may exceed its limit. It covers requests made before the first leader
+    /// wrote the settings to the log, and purges, bulk changes and messages from other shards, which are always accepted.
     /// </summary>
     private const long KeyAllowance = 300;
 
@@ -78,8 +82,8 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// A leader may keep its role if the disks or apply loops of all nodes hang, or if no other node could lead for another
-    /// reason.
+    /// Checks that a leader whose log writer or apply loop hangs steps down in time. It may keep its role while no other node
+    /// could lead, for example because all nodes hang.
     /// </summary>
     private void CheckNotStuck(ShardReplica replica, SimulatedNode node, long nowMicroseconds)
     {
@@ -96,7 +100,10 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
         );
     }
 
-    /// <summary>Returns whether work is due and nothing in flight has to complete first.</summary>
+    /// <summary>
+    /// Returns whether the leader should propose an entry now: a timer is due, and it is not waiting for unapplied entries, a
+    /// leadership transfer or a clock check.
+    /// </summary>
     private static bool IsDue(ShardReplica replica) =>
         replica.Raft is { LeaderReady: true, IsTransferring: false }
         && !replica.Clock.MayHaveSlept

@@ -9,7 +9,10 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class LivelockGuard(FakeClock clock)
 {
-    /// <summary>A busy cluster processes a few thousand events per window.</summary>
+    /// <summary>
+    /// The number of events per time window above which the run counts as livelocked. A busy cluster processes only a few
+    /// thousand.
+    /// </summary>
     public const long MaxEvents = 2_000_000;
 
     private const long WindowMicroseconds = 100_000;

@@ -7,9 +7,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P10 for memberships (Raft thesis 4.1, with the fix for single-server changes). The newest membership in a node's log is
-/// in effect, committed or not; only the initial membership may be the first entry of a term; and a leader proposes no change
-/// until the previous one is committed.
+/// Checks Raft's rules for membership changes (property P10; Raft thesis 4.1, with the fix for single-server changes). The newest
+/// membership in a node's log is in effect, committed or not. Only the initial membership may be the first entry of a term. A
+/// leader proposes no change until the previous one is committed.
 /// </summary>
 internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
 {
@@ -88,6 +88,9 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         );
     }
 
-    /// <summary>Entries up to <see cref="Settled"/> are not checked again.</summary>
+    /// <summary>
+    /// The last observed end of a replica's log. Entries up to <see cref="Settled"/> are committed or were present at startup,
+    /// and are not checked again.
+    /// </summary>
     private readonly record struct Seen(ShardReplica Replica, LogIndex Last, Term Term, LogIndex Settled);
 }

@@ -6,9 +6,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P10: nodes at the same index have byte-identical pages. It compares the hashes of all checkpoints, of node states at
-/// sampled indexes, of all nodes at the end, and of the replayed log. The check does not affect the run, because an evicted page
-/// contributes its stored hash instead of being read.
+/// Checks that nodes at the same log index have byte-identical state pages (property P10). It compares the hashes of all
+/// checkpoints, of node states at sampled indexes, of all nodes at the end, and of a replay of the log. The check does not affect
+/// the run, because an evicted page contributes its stored hash instead of being read.
 /// </summary>
 internal sealed class PageWatch(RaftChecker raft)
 {
@@ -29,7 +29,10 @@ internal sealed class PageWatch(RaftChecker raft)
             Compare(node, replica.Apply, index);
     }
 
-    /// <summary>Compares a node's newest checkpoint, unless it was compared before.</summary>
+    /// <summary>
+    /// Compares the hash of a node's newest checkpoint with the hashes seen on other nodes at the same index, unless this
+    /// checkpoint was compared before.
+    /// </summary>
     public void CheckCheckpoint(NodeId node, Node running, ShardId shard)
     {
         CheckpointFile file = running.Parts.Files[shard];
@@ -53,7 +56,8 @@ internal sealed class PageWatch(RaftChecker raft)
     }
 
     /// <summary>
-    /// Returns the indexes at which the replayed log is compared: the newest observed checkpoints and the end of the log.
+    /// Returns the log indexes at which the final replay of the log must compute a page hash for comparison with the nodes: those
+    /// of the newest observed checkpoints, and the end of the log.
     /// </summary>
     public IReadOnlySet<long> Audits(ShardId shard, LogIndex end)
     {
@@ -63,7 +67,10 @@ internal sealed class PageWatch(RaftChecker raft)
         return audits;
     }
 
-    /// <summary>Compares the replayed log, and requires that its final state was compared with the nodes.</summary>
+    /// <summary>
+    /// Compares the page hashes from replaying the committed log with those seen on the nodes. Fails if no comparison reached the
+    /// end of the log.
+    /// </summary>
     public void CompareReplay(ShardGroundTruth replayed)
     {
         long before = Compared.Times;

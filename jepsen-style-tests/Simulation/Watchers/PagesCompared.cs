@@ -1,6 +1,6 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>Counts the comparisons of pages at equal indexes.</summary>
+/// <summary>Counts how often the state pages of different nodes were compared at the same log index.</summary>
 /// <param name="Times">The number of comparisons.</param>
 /// <param name="Checkpoints">How many of them involved a checkpoint.</param>
 /// <param name="HighestIndex">The highest index that was compared.</param>

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// The last observed log and state of one replica. The entries that a node starts with are not read, because an injected read
-/// error must hit the node and not the observer. They are identified by their terms and by what was observed earlier.
+/// The last observed log and state of one replica. The entries that a node starts with are looked up by term and index among
+/// those seen earlier, instead of being read from disk, so that the observer does not consume a read error injected for the node.
 /// </summary>
 internal sealed class ReplicaView
 {
@@ -42,15 +42,15 @@ internal sealed class ReplicaView
     public LogIndex AppliedIndex { get; set; }
 
     /// <summary>
-    /// While the replica leads: the index and quorums of each membership, starting with the one in effect at the last commit or
-    /// at the start of the term.
+    /// The memberships against which this leader's commits are checked, each with its log index and voter sets. The list starts
+    /// with the one in effect at the last commit or at the start of the term.
     /// </summary>
     public List<(long Index, JointQuorum Halves)> Memberships { get; } = [];
 
     public static ulong ChecksumOf(LogEntry entry) => BinaryPrimitives.ReadUInt32LittleEndian(entry.Bytes.Span[ChecksumOffset..]);
 
     /// <summary>
-    /// Returns the entry, or null if the log does not hold it. A checkpoint may have replaced entries that were never committed.
+    /// Returns the entry at <c>index</c>, or null if the log does not hold it, for example because a checkpoint replaced it.
     /// </summary>
     public LogEntry? Find(LogIndex index) =>
         index < FirstIndex || !_terms.TryGetValue(index.Value, out Term term) ? null : _known(term, index);

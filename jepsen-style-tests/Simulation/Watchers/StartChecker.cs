@@ -8,8 +8,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P10 for node starts. It inspects the disk before a start to determine what the node may report about it, and whether it
-/// may fail to start or stop voting. The only valid reasons are those listed for disk corruption in docs/consistency.md.
+/// Checks each start of a node against the prior condition of its disk (property P10). A node may fail to start, report
+/// corruption or stop voting only for the reasons that docs/consistency.md lists for disk corruption.
 /// </summary>
 internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
 {
@@ -20,22 +20,26 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     private bool _hadIdentity;
     private bool _hadHardState;
 
-    /// <summary>Starts that were checked against everything the node had stored.</summary>
+    /// <summary>
+    /// The number of starts after which the node's recovered log was checked against what it had stored before.
+    /// </summary>
     public int Checked { get; private set; }
 
-    /// <summary>The checked starts that happened on a corrupted disk.</summary>
+    /// <summary>The number of checked starts that happened on a corrupted disk.</summary>
     public int Corrupted { get; private set; }
 
     /// <summary>
-    /// Starts that were not checked because the log was corrupted in two places, possibly a sync mark and the data that it
-    /// covers.
+    /// The number of starts that were not checked because the log was corrupted in two places, which a node cannot always detect.
     /// </summary>
     public int Unchecked { get; private set; }
 
     /// <summary>Failed starts, by cause.</summary>
     public SortedDictionary<string, int> Failed { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Called immediately before a start.</summary>
+    /// <summary>
+    /// Records whether the disk has an intact identity and hard state. Call this immediately before a start, which may repair
+    /// them.
+    /// </summary>
     public void BeforeStart(SimulatedNode node)
     {
         _hadIdentity = StoredCopies.HasIdentity(node.Disk);
@@ -63,7 +67,7 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     /// </summary>
     public bool CheckSuccess(SimulatedNode node)
     {
-        bool wasCorrupted = node.Damaged != CorruptedParts.None;
+        bool wasCorrupted = node.CorruptedParts != CorruptedParts.None;
         RequireIntactCheckpoints(node);
         bool lostHardState = CheckHardState(node);
         watch.CheckHardStateAfterStart(node);
@@ -79,14 +83,18 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
                 Corrupted++;
         }
 
-        // Startup read the entire log and rewrote the redundant copies of the other files.
-        node.Damaged = StoredCopies.CorruptionOn(node.Disk) & CorruptedParts.Checkpoints;
+        // Only checkpoint corruption can still surface, because startup read the entire log and rewrote the copies of the
+        // identity and hard state.
+        node.CorruptedParts = StoredCopies.CorruptionOn(node.Disk) & CorruptedParts.Checkpoints;
         return lostHardState;
     }
 
-    /// <summary>An unreadable page counts as missing until the process ends.</summary>
+    /// <summary>
+    /// Returns whether injected faults explain a missing checkpoint page on this node: a checkpoint was corrupted, or a read
+    /// failed in the current process.
+    /// </summary>
     public static bool MayLackPages(SimulatedNode node) =>
-        node.HasFailedToRead || node.Damaged.HasFlag(CorruptedParts.Checkpoints);
+        node.HasFailedToRead || node.CorruptedParts.HasFlag(CorruptedParts.Checkpoints);
 
     private string? ReasonOf(SimulatedNode node, Exception exception, bool mayCrash) =>
         exception switch
@@ -94,13 +102,14 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
             SimulatedCrashException when mayCrash => "a crash during startup",
             DiskException when node.HasFailed => "a disk error",
             DiskException when node.Disk.CapacityBytes is not null => "a full disk",
-            StorageCorruptedException when !_hadIdentity && node.Damaged.HasFlag(CorruptedParts.Identity) =>
+            StorageCorruptedException when !_hadIdentity && node.CorruptedParts.HasFlag(CorruptedParts.Identity) =>
                 "both copies of the identity corrupted",
             _ => null,
         };
 
     /// <summary>
-    /// A crash may tear a superblock, but everything that an intact superblock references was durable before it.
+    /// Requires that a started node reports a corrupt checkpoint only if a fault was injected into it. A crash is no excuse,
+    /// because a checkpoint's pages are synced before the superblock that references them.
     /// </summary>
     private void RequireIntactCheckpoints(SimulatedNode node)
     {
@@ -130,7 +139,8 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
             .. node.Node!.Parts.Replica.Shards.Select(shard => node.Node.Parts.Shared.Wal.Recovered(shard.Shard)),
         ];
         bool lostHardState = found.Exists(shard => shard.HardState is null);
-        bool isLogEmpty = node.Damaged.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
+        bool isLogEmpty =
+            node.CorruptedParts.HasFlag(CorruptedParts.Log) && found.TrueForAll(shard => shard.LastIndex == LogIndex.Zero);
         Require.That(
             !lostHardState || !_hadHardState || isLogEmpty,
             $"P10: node {node.Id} lost its term and vote although a copy was intact"
@@ -143,7 +153,7 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
             !lostHardState || !budget.IsIntact(node),
             $"P10: node {node.Id} lost its term and vote although no disk fault was injected"
         );
-        bool mayReport = lostHardState || node.Damaged.HasFlag(CorruptedParts.Log) || node.HasFailedToRead;
+        bool mayReport = lostHardState || node.CorruptedParts.HasFlag(CorruptedParts.Log) || node.HasFailedToRead;
         string? report = found.Find(shard => shard.CorruptionReport is not null)?.CorruptionReport;
         Require.That(
             report is null || mayReport,

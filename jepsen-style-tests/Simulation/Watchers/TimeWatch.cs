@@ -6,15 +6,14 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P5 for cluster time. Each timestamp is compared with the true clocks of the node that created it, in the same step. The
-/// first timestamp of a term is compared with the wall clocks of all voters over the period in which the leader may have sampled
-/// them.
+/// Checks that cluster time, which leaders stamp on log entries, stays within the bounds that the nodes' clocks allow (property
+/// P5). Each timestamp is compared with the clocks of the node that created it. The first timestamp of a term is compared with
+/// the wall clocks of all voters.
 /// </summary>
 /// <remarks>
-/// The votes that elected the leader carry a majority's clocks at the time of sending, so the median is no earlier than the
-/// slowest clock minus the votes' transit time. Samples from other nodes may be arbitrarily old, but can move the median at most
-/// to the slowest clock of that majority. A sample can be late but never early, so the latest possible median is that of the
-/// fastest clocks.
+/// A new leader starts from the median of the clock samples that it has received. Its votes carry fresh samples from a majority,
+/// so the median is no earlier than the slowest clock minus the votes' transit time. A sample can be late but never early, so the
+/// median is no later than that of the fastest clocks.
 /// </remarks>
 internal sealed class TimeWatch(SimulatedCluster cluster)
 {
@@ -25,11 +24,14 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     private const long SampleMs = 10_000 + 500;
 
     /// <summary>
-    /// The duration of the election round in which a vote is sent and counted, including messages queued ahead of it.
+    /// The maximum time between sending a vote and counting it, including the wait for messages queued ahead of it. It bounds the
+    /// age of the clock sample that a vote carries.
     /// </summary>
     private const long RoundMs = 1_500;
 
-    /// <summary>The maximum time that a heartbeat response waits for data that is already being sent.</summary>
+    /// <summary>
+    /// The maximum time that a heartbeat response, and the clock sample in it, waits behind other data on its connection.
+    /// </summary>
     private const long SendingMs = 300;
 
     private const long RoundingMs = 2;
@@ -47,13 +49,16 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     /// <summary>The maximum delay of a message or its duplicate.</summary>
     public long LateMs { get; set; }
 
-    /// <summary>The maximum drift of a monotonic clock while a sample is in use.</summary>
+    /// <summary>
+    /// The maximum error, in milliseconds, that clock drift can add while a leader uses a sample of another node's clock.
+    /// </summary>
     public long DriftMs { get; set; }
 
     private long NowMs => cluster.Clock.WallUnixMs;
 
     /// <summary>
-    /// Records what faults did to clocks and nodes since the last step. Call it before any other check of a step.
+    /// Records changes to each node's wall clock offset and pause state since the last step. Call it before any other check of a
+    /// step.
     /// </summary>
     public void RecordClocks()
     {
@@ -108,8 +113,9 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// A node that slept must not timestamp a command until a majority has reported the time. So the timestamp may lag the
-    /// slowest clock since then only by the transit time plus the offset that is slewed rather than stepped.
+    /// Checks that a leader whose machine recently woke from sleep does not issue a stale timestamp. It must first learn the time
+    /// from a majority, so the timestamp may lag the slowest clock only by the transit time plus the small error that is
+    /// corrected gradually.
     /// </summary>
     private void RequireAwake(SimulatedNode node, IReadOnlyList<MemberInfo> voters, long stampMs)
     {
@@ -135,8 +141,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         cluster.Network.Path(from, to).CloggedUntil > cluster.Clock.MonotonicMicroseconds - (SampleMs * 1_000);
 
     /// <summary>
-    /// Returns the latest time that a majority of clocks may have reached, by their current values and the samples that the
-    /// leader may hold.
+    /// Returns the upper bound for the leader's cluster time, in Unix milliseconds: the latest time that a majority of the
+    /// voters' clocks may have reached, according to any samples that the leader may hold.
     /// </summary>
     private long MaxAgreedMs(SimulatedNode leader, ShardReplica replica)
     {
@@ -149,7 +155,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Returns how far the majority's time may be ahead of true time, over all samples that the leader may hold.
+    /// Returns the largest offset from the correct time that a majority of these voters' clocks may appear to have, over all
+    /// samples that the leader may hold.
     /// </summary>
     private long MaxAgreed(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
@@ -165,12 +172,12 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         );
     }
 
-    /// <summary>Returns the highest offset that a majority of clocks has reached.</summary>
+    /// <summary>Returns the highest clock offset that a majority of the voters have reached or exceeded.</summary>
     private static long Agreed(IEnumerable<long> offsets, int voters) => offsets.OrderDescending().ElementAt(voters / 2);
 
     /// <summary>
-    /// Checks a leader that did work, because its time may have stepped forward. Periodically also compares that time with the
-    /// clocks that it sampled recently.
+    /// Checks that any forward step of a leader's cluster time is justified by a majority of clocks. Periodically also checks
+    /// that cluster time converges on the clocks that the leader sampled recently.
     /// </summary>
     public void CheckLeader(SimulatedNode node, ShardReplica replica)
     {
@@ -212,8 +219,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Returns the range of offsets that a leader's sample of another clock may have. A sample that was held up in transit may be
-    /// arbitrarily late.
+    /// Returns the range of offsets from the correct time that the leader's sample of another node's clock may have. A sample
+    /// that was held up in transit may be arbitrarily far behind.
     /// </summary>
     private (long Min, long Max) SampleRange(SimulatedNode leader, NodeId other)
     {
@@ -236,7 +243,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Returns the range of offsets of the lower median of the leader's own clock and any samples that it may hold.
+    /// Returns the range, as offsets from the correct time, in which a new leader's initial cluster time must lie. That time is
+    /// the lower median of its own clock and its samples of the other voters' clocks.
     /// </summary>
     private (long Min, long Max) Median(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
@@ -283,7 +291,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         /// <summary>The length of the last pause, including pauses shortly before it.</summary>
         public long PausedForMs { get; set; }
 
-        /// <summary>The part of that length that is due to the earlier pauses.</summary>
+        /// <summary>The part of <see cref="PausedForMs"/> that comes from earlier pauses.</summary>
         public long PausedBeforeMs { get; set; }
 
         /// <summary>When the node was last seen paused.</summary>

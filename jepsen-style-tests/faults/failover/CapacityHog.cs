@@ -12,6 +12,7 @@ internal sealed class CapacityHog : IDisposable
 {
     private readonly List<Socket> _sockets = [];
 
+    /// <summary>Opens <c>capacity</c> connections to the node and sends a long-polling lease request on each.</summary>
     /// <exception cref="SocketException">The node is unreachable.</exception>
     public CapacityHog(ClusterNode node, int capacity)
     {

@@ -20,7 +20,9 @@ internal sealed class CheckedRun(Cluster cluster, Verdict verdict, string direct
 
     private readonly Random _random = new(seed);
 
-    /// <param name="faults">The number of faults to inject, one after the other.</param>
+    /// <summary>
+    /// Runs the workload, injects the given number of faults one after the other, and checks the resulting history.
+    /// </summary>
     public void Run(int faults)
     {
         cluster.WaitUntilCaughtUp();

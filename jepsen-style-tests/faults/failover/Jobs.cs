@@ -27,7 +27,6 @@ internal static class Jobs
         }
     }
 
-    /// <summary>Returns the number of ready jobs in a queue.</summary>
     public static long CountReady(ClusterNode node, string queue) =>
         node.CountJobs(queue, "ready") ?? throw new IOException($"Queue {queue} cannot be read.");
 

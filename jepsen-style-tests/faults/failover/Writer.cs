@@ -39,7 +39,6 @@ internal sealed class Writer : IDisposable
         }
     }
 
-    /// <summary>Stops writing and returns all confirmations.</summary>
     public IReadOnlyList<Confirmation> Stop()
     {
         _stopping = true;

@@ -13,7 +13,9 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
     private const int Workers = 300;
     private const int WorkerQueues = 30;
 
-    /// <summary>There are fewer small jobs than workers, so that most workers are waiting.</summary>
+    /// <summary>
+    /// The number of small jobs in circulation. It is lower than the number of workers, so that most workers are waiting.
+    /// </summary>
     private const int SmallJobs = 60;
 
     private int _batches;
@@ -42,7 +44,10 @@ internal sealed class HeavyWork(IReadOnlyList<ClusterNode> nodes)
         return $"{_batches:N0} batches and {_small:N0} small jobs processed, {_rejected:N0} calls rejected";
     }
 
-    /// <summary>A slow machine rejects some of the calls, which is irrelevant to memory use.</summary>
+    /// <summary>
+    /// Repeats the work until the run ends. Rejected calls are only counted, because a slow machine causes some and they are
+    /// irrelevant to memory use.
+    /// </summary>
     private async Task RepeatAsync(Func<Task> work, CancellationToken end)
     {
         while (!end.IsCancellationRequested)

@@ -12,7 +12,8 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
 {
     private const int PerNode = 3_300;
 
-    // The upper bounds of the connection numbers with each behavior, per node. The remaining connections are idle.
+    // Each node's connections are numbered and assigned a behavior by range. These are the exclusive upper bounds of the ranges;
+    // the remaining connections are idle.
     private const int SlowHeads = 700;
     private const int SlowBodies = SlowHeads + 900;
     private const int LargeBodies = SlowBodies + 20;
@@ -33,6 +34,7 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
     private int _opened;
     private int _closed;
 
+    /// <summary>Keeps the abusive connections open until the token is canceled.</summary>
     /// <exception cref="IOException">The machine does not allow this many connections.</exception>
     public async Task RunAsync(CancellationToken end)
     {

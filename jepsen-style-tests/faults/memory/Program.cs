@@ -41,8 +41,8 @@ catch (Exception exception) when (exception is IOException or RaftQueueException
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
-// Memory use is reported but not checked, because an operator limits the container. All nodes must survive, serve well-behaved
-// clients, shut down gracefully and keep every job.
+// Runs hostile clients against the cluster. All nodes must survive, serve well-behaved clients, shut down gracefully and keep
+// every job. Memory use is reported but not checked, because an operator limits the container.
 async Task SurviveAsync(Cluster cluster)
 {
     var crowd = new HostileClients(cluster.All);

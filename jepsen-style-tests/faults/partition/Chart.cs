@@ -17,10 +17,10 @@ internal sealed class Chart
     private readonly bool _isLogarithmic;
     private readonly StringBuilder _svg = new();
 
+    /// <summary>Draws the axes, the fault bands and the leader changes.</summary>
     /// <param name="title">The label for screen readers.</param>
-    /// <param name="timeline">The timeline of the run.</param>
     /// <param name="seconds">The end of the time axis.</param>
-    /// <param name="max">The highest value.</param>
+    /// <param name="max">The top of the value axis.</param>
     /// <param name="isLogarithmic">Whether the value axis is logarithmic, starting at 1.</param>
     /// <param name="ticks">The ticks of the value axis and their labels.</param>
     public Chart(

@@ -21,8 +21,10 @@ internal sealed class ContainerNode : ClusterNode
         DataDirectory = $"{volume.GetProperty("Source")}/data";
     }
 
-    /// <summary>A container gets a new network namespace on every start, and may get a new address.</summary>
-    public override NodeEndpoints? Place => _place;
+    /// <summary>
+    /// The container's address and network namespace, or null while it is not running. Both can change on every start.
+    /// </summary>
+    public override NodeEndpoints? Endpoints => _place;
 
     public override string DataDirectory { get; }
 

@@ -1,6 +1,5 @@
 namespace RaftQueue.Partition;
 
-/// <summary>The network and process faults that can be injected.</summary>
 internal enum FaultKind
 {
     /// <summary>Isolates the largest minority that includes the node.</summary>

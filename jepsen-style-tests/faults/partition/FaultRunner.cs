@@ -34,7 +34,7 @@ internal sealed class FaultRunner(Cluster cluster, Network network, SharedHistor
             ? cluster.All[id - 1]
             : cluster.Leader(cluster.All.Where(node => !IsDown(node))) ?? cluster.All[0];
         bool isProcessFault = fault.Kind is FaultKind.Kill or FaultKind.Pause;
-        // If the node is already down, stop the next one instead.
+        // If the chosen node is already killed or paused, apply a kill or pause to the next running node instead.
         ClusterNode? target = cluster
             .All.Skip(wanted.Id - 1)
             .Concat(cluster.All)

@@ -10,7 +10,7 @@ internal sealed record InjectedFault(Fault Fault, int Node, int Nodes, long Star
     /// <summary>When the fault was healed.</summary>
     public long EndNs { get; set; }
 
-    /// <summary>The machines that cannot work with the others during the fault.</summary>
+    /// <summary>The ids of the nodes that this fault stops or separates from the majority.</summary>
     public IEnumerable<int> UnavailableNodes =>
         Fault.Kind switch
         {
@@ -19,7 +19,6 @@ internal sealed record InjectedFault(Fault Fault, int Node, int Nodes, long Star
             _ => [Node],
         };
 
-    /// <summary>Returns a human-readable description.</summary>
     public override string ToString() => char.ToUpperInvariant(Text[0]) + Text[1..];
 
     private string Text =>
@@ -36,7 +35,8 @@ internal sealed record InjectedFault(Fault Fault, int Node, int Nodes, long Star
         };
 
     /// <summary>
-    /// Names consecutive machines, starting at a position relative to the target as in <see cref="Fault.CutLinks"/>.
+    /// Returns text such as "machine 2 with machine 3" for <c>count</c> consecutive nodes, starting <c>position</c> nodes after
+    /// the fault's target, as in <see cref="Fault.CutLinks"/>.
     /// </summary>
     private string Machines(int position, int count) =>
         string.Join(" with ", Enumerable.Range(position, count).Select(at => $"machine {((Node - 1 + at) % Nodes) + 1}"));

@@ -13,18 +13,21 @@ internal sealed class Network(Cluster cluster)
     /// <summary>The number of packets dropped by cuts that have ended.</summary>
     public long Lost { get; private set; }
 
-    /// <summary>Cuts exactly these directed links from now on. A node that is down has no rules when it returns.</summary>
+    /// <summary>
+    /// Replaces the firewall rules of all running nodes so that exactly these directed links are cut. Call it again after a node
+    /// restarts, because the node may have lost its rules.
+    /// </summary>
     /// <exception cref="IOException">A firewall rejected its rules.</exception>
     public void Cut(IReadOnlyCollection<(int From, int To)> links)
     {
         foreach (ClusterNode node in cluster.All)
         {
-            if (node.Place is not { } place)
+            if (node.Endpoints is not { } place)
                 continue;
             var rules = new StringBuilder("*filter\n");
             foreach ((int from, int to) in links)
             {
-                if (to == node.Id && cluster.All[from - 1].Place is { } sender)
+                if (to == node.Id && cluster.All[from - 1].Endpoints is { } sender)
                     rules.Append(CultureInfo.InvariantCulture, $"-A INPUT -s {sender.Host} -j DROP\n");
             }
 

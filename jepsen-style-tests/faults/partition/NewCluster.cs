@@ -7,7 +7,7 @@ internal static class NewCluster
 {
     public static Cluster Of(Options options)
     {
-        // The history is written to this directory too.
+        // Start from an empty directory, even with containers, because the history is written there too.
         if (Directory.Exists(options.Directory))
             Directory.Delete(options.Directory, recursive: true);
         Directory.CreateDirectory(options.Directory);

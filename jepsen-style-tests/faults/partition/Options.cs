@@ -57,6 +57,7 @@ internal sealed record Options
         $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} --seed "
         + $"{Seed} --schedule \"{schedule}\"";
 
+    /// <summary>Parses the command line.</summary>
     /// <exception cref="FormatException">The arguments are invalid.</exception>
     public static Options Parse(IReadOnlyList<string> arguments)
     {

@@ -23,9 +23,9 @@ History? history = Try(schedule, verdict);
 IReadOnlyList<string> broken = FailedProperties(verdict);
 if (history is not null && options.Schedule is null)
 {
-    // A checker passes trivially if the history contains nothing for it to check, so require evidence. P11 is exempt because this
-    // test does not overload nodes. P10 is exempt if the log, which provides the terms, has been released, as happens after some
-    // minutes. An explicit schedule may be too short to produce any evidence.
+    // A checker passes trivially if the history contains nothing for it to check, so require relevant calls for each property.
+    // P11 is exempt because this test does not overload nodes. P10 is exempt if the calls' terms are unknown because the log was
+    // compacted. Explicit schedules are exempt because they may be too short.
     bool hasLog = history.Operations.Any(call => call.Term > 0);
     foreach (
         (string what, int count) in Evidence
@@ -62,7 +62,7 @@ bool FailsTheSameWay(Schedule shorter)
     return isSameFailure;
 }
 
-// Returns null if the run was aborted.
+// Runs a fault schedule on a new cluster and returns its history, or null if an I/O error aborted the run.
 History? Try(Schedule faults, Verdict into)
 {
     try

@@ -7,10 +7,9 @@ internal sealed class RunSummary
 {
     private readonly long _startNs;
 
+    /// <summary>Summarizes a finished run.</summary>
     /// <param name="calls">All calls, with the terms of their entries.</param>
     /// <param name="faults">The faults in the order in which they started.</param>
-    /// <param name="guarantees">The guarantees and their results.</param>
-    /// <param name="replayCommand">The command that replays the faults.</param>
     public RunSummary(
         IReadOnlyList<Operation> calls,
         IReadOnlyList<InjectedFault> faults,
@@ -122,10 +121,8 @@ internal sealed class RunSummary
 
     internal readonly record struct Write(bool IsEnqueue, double Sent, double Received);
 
-    /// <param name="Injected">The fault.</param>
-    /// <param name="Start">When it started.</param>
-    /// <param name="End">When it was healed.</param>
-    /// <param name="WaitMs">The longest time without a confirmed call after it started.</param>
+    /// <summary>How one fault affected clients. Times are in seconds since the first call.</summary>
+    /// <param name="WaitMs">The longest time without a confirmed call after the fault started.</param>
     /// <param name="LostMajority">Whether no majority was available, so that work had to wait.</param>
     internal readonly record struct FaultImpact(
         InjectedFault Injected,

@@ -43,11 +43,11 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
     public override string ToString() => string.Join("; ", Faults);
 
     /// <summary>
-    /// Returns the shortest schedule that was seen to fail. It removes chunks, from halves down to single faults, as long as the
-    /// rest still fails. A passing real run proves nothing, so another chunk is tried instead. FsCheck's shrinker is not used,
-    /// because it treats any exception as a failure and would spend minutes shrinking an error in the test itself.
+    /// Shrinks a failing schedule and returns the shortest one that was seen to fail. It removes chunks, from halves down to
+    /// single faults, as long as the rest still fails. FsCheck's shrinker is not used, because it treats any exception as a
+    /// failure and would spend minutes shrinking an error in the test itself.
     /// </summary>
-    /// <param name="fails">Runs one schedule. Returns false once time is up.</param>
+    /// <param name="fails">Runs one schedule and returns whether it fails. Returns false once time is up.</param>
     public Schedule Shortest(Func<Schedule, bool> fails)
     {
         Schedule shortest = this;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 
 namespace RaftQueue.Partition;
 
-/// <summary>Runs external programs.</summary>
 internal static class Tool
 {
     /// <summary>Runs a program to completion and returns its output.</summary>

@@ -13,7 +13,8 @@ namespace RaftQueue.Client;
 internal sealed class ApiClient : IDisposable
 {
     /// <summary>
-    /// How long to wait before notifying the caller after all servers have failed once, and (below) while a server is silent.
+    /// How long after all servers have failed once the caller is notified through <c>OnNoResponse</c>.
+    /// <c>SilenceNotificationDelay</c> is the equivalent for a server that does not respond.
     /// </summary>
     private static readonly TimeSpan FailureNotificationDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SilenceNotificationDelay = TimeSpan.FromSeconds(3);
@@ -105,7 +106,6 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>Sends the request with retries and deserializes the response.</summary>
     public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class => (await SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(type);
 
@@ -189,8 +189,8 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// Returns null if the error did not come from a node (but from a proxy, for example). It is then treated as an error without
-    /// a code.
+    /// Parses the problem details of an error response. Returns null if the body is not valid JSON, for example because a proxy
+    /// generated it. The response is then treated as an error without a code.
     /// </summary>
     private static Problem? ReadProblem(ReadOnlySpan<byte> body)
     {

@@ -4,7 +4,9 @@ using System.Net.Http.Headers;
 
 namespace RaftQueue.Client;
 
-/// <summary>A request that is safe to retry.</summary>
+/// <summary>
+/// An HTTP request to the cluster. It must be safe to retry, because the client may send it to several servers.
+/// </summary>
 internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
     public byte[]? Body { get; init; }
@@ -66,7 +68,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
 
     private sealed class JsonContent(ApiRequest request, byte[] body) : ByteArrayContent(body)
     {
-        /// <summary>Called only after a connection has been established.</summary>
+        /// <summary>
+        /// Records that the request was sent. HttpClient calls this method only after it has established a connection.
+        /// </summary>
         protected override Task SerializeToStreamAsync(
             Stream stream,
             TransportContext? context,

@@ -16,7 +16,7 @@ internal sealed record ApiResponse(Uri Server)
     /// </summary>
     public ArraySegment<byte> Body { get; init; } = [];
 
-    /// <summary>Replaces the body if the request asked for a stream.</summary>
+    /// <summary>The open response stream, which is set instead of <see cref="Body"/> for a streaming request.</summary>
     public Stream? Stream { get; init; }
 
     /// <summary>
@@ -33,8 +33,8 @@ internal sealed record ApiResponse(Uri Server)
     public bool IsSuccess => Status is >= 200 and < 300;
 
     /// <summary>
-    /// Whether the request may have taken effect: there was no response, the error has no code, or it is another 5xx error. A
-    /// 4xx, 501 or 503 with a code means that nothing was applied.
+    /// Whether the request may have taken effect despite failing. This is true if a server was reached but did not respond, if
+    /// the error has no code, or if the status is a 5xx other than 501 and 503.
     /// </summary>
     public bool IsUnknown => Status == 0 ? WasConnected : Problem?.Code is null || (Status >= 500 && Status is not (501 or 503));
 
@@ -105,14 +105,15 @@ internal sealed record ApiResponse(Uri Server)
             return $"no response from {string.Join(", ", servers)}: {Failure}";
         string text = Problem?.Detail ?? Problem?.Title ?? $"The server responded with status {Status} and no error code.";
 
-        // The server's detail already starts with the first error.
+        // The server's detail text already includes the first validation error, so do not repeat it.
         IEnumerable<string> errors = (Problem?.Errors ?? []).Select(error => $"{error.Pointer}: {error.Detail}");
         return $"{Server}: "
             + $"{string.Join(' ', errors.Where(error => !text.Contains(error, StringComparison.Ordinal)).Prepend(text))}";
     }
 
     /// <summary>
-    /// Describes an unknown outcome. The error of a later retry must not be mistaken for the result of the request.
+    /// Builds the error message for a request whose outcome is unknown. The message starts with the ambiguous attempt, so that
+    /// the error of a later retry is not mistaken for the result of the request.
     /// </summary>
     private string DescribeUnknownOutcome(ApiResponse ambiguous, IReadOnlyList<Uri> servers)
     {

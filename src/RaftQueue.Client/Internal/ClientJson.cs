@@ -44,7 +44,8 @@ namespace RaftQueue.Client;
 internal sealed partial class ClientJson : JsonSerializerContext
 {
     /// <summary>
-    /// High enough to read any payload that the cluster accepts. The cluster enforces the actual nesting limit.
+    /// The maximum JSON nesting depth, which is high enough to read any payload that the cluster accepts. The cluster enforces
+    /// the actual limit.
     /// </summary>
     internal const int MaxDepth = 1000;
 
@@ -61,7 +62,7 @@ internal sealed record EnqueueBatchRequest(IReadOnlyList<NewJob> Jobs);
 
 internal sealed record EnqueueBatchReply(IReadOnlyList<EnqueuedJob> Jobs);
 
-/// <param name="Jobs">The leased jobs.</param>
+/// <summary>The response to a lease request.</summary>
 /// <param name="Results">One result for each item of <see cref="LeaseRequest.Finish"/>.</param>
 internal sealed record LeaseReply(IReadOnlyList<Job> Jobs, IReadOnlyList<LeaseResult>? Results = null);
 

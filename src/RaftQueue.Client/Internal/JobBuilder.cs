@@ -28,7 +28,6 @@ internal struct JobBuilder()
     public IReadOnlyList<Attempt> Attempts { get; set; } = [];
     public LeaseInfo? Lease { get; set; }
 
-    /// <summary>Creates the job, or returns null if its id or queue is missing.</summary>
     public readonly Job? ToJob()
     {
         if (Id is not { } id || Queue is not { } queue)

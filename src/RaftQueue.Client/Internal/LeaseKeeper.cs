@@ -18,8 +18,8 @@ internal sealed class LeaseKeeper(
     private const double ExpiredRetryDelayMs = 500;
 
     /// <summary>
-    /// The minimum timeout of a call. A node without a leader takes a few seconds to respond, and that response shows it is
-    /// alive.
+    /// The minimum timeout of an extend request. It is long enough for a node without a leader, which takes a few seconds to
+    /// respond, to show that it is alive.
     /// </summary>
     private const double MinCallTimeoutMs = 5000;
 
@@ -43,7 +43,10 @@ internal sealed class LeaseKeeper(
     private TimeSpan TimeUntilNextCheck =>
         TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressInterval.TotalMilliseconds));
 
-    /// <summary>Starts only a timer, because most jobs finish before their lease needs an extension.</summary>
+    /// <summary>
+    /// Starts keeping the lease alive. Only a timer is created at first, because most jobs finish before their lease needs an
+    /// extension.
+    /// </summary>
     public void Start()
     {
         ScheduleExtension();
@@ -106,8 +109,9 @@ internal sealed class LeaseKeeper(
     }
 
     /// <summary>
-    /// A job whose last lease expired is dead: no other worker runs it, and a late ack still counts. That is not so after a
-    /// timeout, or once the job was dead-lettered, retried or deleted. While no node responds, the handler continues.
+    /// Returns whether the handler may continue although its lease is lost. It may if the job died because the lease of its last
+    /// attempt expired: no other worker will run the job, and the server still accepts a late ack. It may not if the job timed
+    /// out or was dead-lettered, retried or deleted. On the last attempt, also returns true if the job's state cannot be read.
     /// </summary>
     private async Task<bool> MayFinishWithoutLeaseAsync(CancellationToken handled)
     {
@@ -146,8 +150,8 @@ internal sealed class LeaseKeeper(
     }
 
     /// <summary>
-    /// Returns false if the lease is lost or abandoned. It always tries once first, because the process may have been suspended
-    /// past the expiry.
+    /// Extends the lease and reports progress. Returns false if the lease is lost or abandoned. The request is sent even if the
+    /// lease seems abandoned, because the process may merely have been suspended past the expiry.
     /// </summary>
     private async Task<bool> ExtendAsync(CancellationToken handled)
     {

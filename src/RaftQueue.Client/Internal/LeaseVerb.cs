@@ -19,7 +19,10 @@ internal sealed class LeaseVerb<TItem>(
     private const int MaxItems = 1000;
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>Concurrent first callers may each create a batcher, which is harmless.</summary>
+    /// <summary>
+    /// Batches the items of concurrent callers. It is created lazily without a lock, because a duplicate batcher from a race is
+    /// harmless.
+    /// </summary>
     private RequestBatcher<TItem, LeaseResult> Batcher =>
         field ??= new(
             MaxItems,

@@ -8,7 +8,7 @@ internal sealed class PendingOutcomes
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource _any = new();
-    private List<PendingOutcome>? _jobs; // Null while jobs are not accepted.
+    private List<PendingOutcome>? _jobs; // Null while outcomes cannot be added, such as during a lease request.
 
     /// <summary>
     /// Adds an outcome to the next lease request and returns the server's result. Returns null if the outcome was not sent or had
@@ -29,14 +29,14 @@ internal sealed class PendingOutcomes
         }
     }
 
-    /// <summary>Starts accepting jobs.</summary>
+    /// <summary>Allows outcomes to be added again after <see cref="Take"/>.</summary>
     public void Open()
     {
         lock (_lock)
             _jobs ??= [];
     }
 
-    /// <summary>Waits until a job is added or one of the given tasks completes.</summary>
+    /// <summary>Waits until an outcome is added or one of the running jobs completes.</summary>
     public async Task WaitAsync(IEnumerable<Task> running)
     {
         Task any;
@@ -52,7 +52,10 @@ internal sealed class PendingOutcomes
         await (await Task.WhenAny([any, .. running]).ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the collected jobs and stops accepting new ones. The caller must set the result of each job.</summary>
+    /// <summary>
+    /// Removes and returns the collected outcomes, and rejects new ones until <see cref="Open"/> or <see cref="WaitAsync"/> is
+    /// called. The caller must set the result of each outcome.
+    /// </summary>
     public IReadOnlyList<PendingOutcome> Take()
     {
         lock (_lock)

@@ -22,7 +22,7 @@ internal ref struct ReplyReader
     private readonly Span<char> _name;
     private Utf8JsonReader _json;
 
-    // These are usually equal for all jobs in a response, so the jobs share one string.
+    // The queue, type and worker last read. They are usually the same for all jobs in a response, so the strings are reused.
     private string? _queue,
         _type,
         _worker;
@@ -45,7 +45,6 @@ internal ref struct ReplyReader
         new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs
         ?? throw MissingMember("jobs");
 
-    /// <summary>Reads the response to a lease request.</summary>
     public static LeaseReply Leased(ReadOnlySpan<byte> body)
     {
         (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(
@@ -79,9 +78,11 @@ internal ref struct ReplyReader
         return (jobs, results);
     }
 
-    /// <param name="fastPath">The fast path, which is tried first.</param>
+    /// <summary>Reads a JSON array of objects.</summary>
+    /// <param name="fastPath">The hand-written reader, which is tried first for each item.</param>
     /// <param name="fallback">
-    /// The fallback. It is created lazily, because that takes longer than reading thousands of jobs.
+    /// Returns the serializer metadata for items that the fast path cannot read. It is a function because creating the metadata
+    /// takes longer than reading thousands of jobs.
     /// </param>
     private List<T> Items<T>(ItemReader<T> fastPath, Func<JsonTypeInfo<T>> fallback)
     {
@@ -233,7 +234,9 @@ internal ref struct ReplyReader
         }
     }
 
-    /// <summary>Reads a running attempt.</summary>
+    /// <summary>
+    /// Reads an attempt that is still running. Returns null for a finished attempt, which has additional members.
+    /// </summary>
     private Attempt? Attempt()
     {
         (int number, string? worker, DateTimeOffset startedAt, string? outcome) = (0, null, default, null);

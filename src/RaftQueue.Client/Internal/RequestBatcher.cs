@@ -72,13 +72,15 @@ internal sealed class RequestBatcher<TItem, TResult>(
     }
 
     /// <summary>
-    /// Completes when the request does, or after the maximum wait. The request completes its callers either way. Never throws.
+    /// Sends a batch and waits until the request completes or the maximum wait elapses. The callers still receive their results
+    /// if the request completes later. Never throws.
     /// </summary>
     private async Task SendAndWaitAsync(List<Caller> callers) =>
         await SendAsync(callers, isSplit: false).WaitAsync(maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>
-    /// If a batch is rejected, each half is retried separately, so that an invalid item only fails its own caller.
+    /// Sends the callers' items and completes their tasks. If the server rejects the batch, each half is retried separately, so
+    /// that an invalid item only fails its own caller.
     /// </summary>
     private async Task SendAsync(List<Caller> callers, bool isSplit)
     {

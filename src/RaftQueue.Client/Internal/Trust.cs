@@ -2,7 +2,6 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftQueue.Client;
 
-/// <summary>Builds certificate trust policies.</summary>
 internal static class Trust
 {
     /// <summary>Returns a policy that trusts only the given authorities, or null to use the system's trust store.</summary>

@@ -19,8 +19,8 @@ public sealed record Job
 
     /// <summary>
     /// Why the job died: <c>expired</c>, <c>attempts</c>, <c>nacked</c> or <c>dependency</c>. It is also set if the job was moved
-    /// to a dead-letter queue. The reason is <c>dependency</c> as well while the job is <see cref="JobState.Blocked"/> on its
-    /// dependencies.
+    /// to a dead-letter queue. For a waiting job, it is <c>dependency</c> while the job is <see cref="JobState.Blocked"/> on its
+    /// dependencies, or <c>limit</c> while a named limit holds it back.
     /// </summary>
     public string? Reason { get; init; }
 
@@ -117,10 +117,10 @@ public sealed record Job
 
     public DateTimeOffset? ScheduledFor { get; init; }
 
-    /// <summary>The dead job in another queue from which this job was created.</summary>
+    /// <summary>The original job, if this job was created from a dead job in another queue.</summary>
     public JobReference? Origin { get; init; }
 
-    /// <summary>The job that was created from this one in the dead-letter queue.</summary>
+    /// <summary>The job that replaced this one, if this job was moved to a dead-letter queue.</summary>
     public JobReference? MovedTo { get; init; }
 
     /// <summary>

@@ -73,7 +73,9 @@ public sealed record NewJob : JobSettings
     [JsonInclude]
     internal string? Ref { get; init; }
 
-    /// <summary>Whether the meaning of this job depends on the other jobs in its request.</summary>
+    /// <summary>
+    /// Whether this job defines or uses a <see cref="Ref"/>, so that it must not share a request with the jobs of other callers.
+    /// </summary>
     internal bool UsesRefs => Ref is not null || DependsOn?.Any(id => id is ['#', ..]) == true;
 
     internal NewJob WithHeader(string name, string value) =>

@@ -9,6 +9,9 @@ namespace RaftQueue.Consensus;
 /// </summary>
 public sealed record MemberInfo(NodeId Id, Incarnation Incarnation, string PeerAddress, string HttpAddress)
 {
-    /// <summary>Whether this learner is automatically promoted to a voter once it has caught up, as a swapped node is.</summary>
+    /// <summary>
+    /// Whether this learner is automatically promoted to a voter once it has caught up. This is set, for example, for a new
+    /// incarnation that replaces a voter.
+    /// </summary>
     public bool PromoteWhenCaughtUp { get; init; }
 }

@@ -13,10 +13,13 @@ internal sealed class Membership
     /// <summary>The effective membership, or null if the node has none.</summary>
     public MembershipRecord? Current => _history.Count == 0 ? null : _history[^1].Record;
 
-    /// <summary>The membership before the effective one, or null if the node has none.</summary>
+    /// <summary>The membership before the effective one, or null if there is no earlier one.</summary>
     public MembershipRecord? Previous => _history.Count < 2 ? null : _history[^2].Record;
 
-    /// <summary>The log index of the effective membership, or zero if it is provisional or there is none.</summary>
+    /// <summary>
+    /// The log index of the effective membership, or zero if there is none or it is the bootstrap membership that is not in the
+    /// log yet.
+    /// </summary>
     public LogIndex CurrentIndex => _history.Count == 0 ? LogIndex.Zero : _history[^1].Index;
 
     /// <summary>Sets the bootstrap membership, which is effective until the first entry is appended.</summary>

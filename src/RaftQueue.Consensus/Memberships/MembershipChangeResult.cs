@@ -14,7 +14,7 @@ public enum MembershipChangeResult
     /// <summary>Another change is in progress.</summary>
     InProgress,
 
-    /// <summary>The member does not exist.</summary>
+    /// <summary>The node is not a member or, for a promotion, not a learner.</summary>
     Unknown,
 
     /// <summary>The membership already reflects the change.</summary>

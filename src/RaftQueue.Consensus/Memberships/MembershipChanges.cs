@@ -33,7 +33,6 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         }
     }
 
-    /// <summary>Whether the latest membership is still uncommitted.</summary>
     private bool IsUncommitted => state.Membership.CurrentIndex > state.CommitIndex;
 
     public void Begin()
@@ -42,7 +41,7 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
         _swaps.Clear();
     }
 
-    /// <summary>Called after the pending membership was proposed.</summary>
+    /// <summary>Called after the membership from <see cref="Wanted"/> was proposed, so that it is not requested again.</summary>
     public void Proposed() => _requested = null;
 
     /// <summary>
@@ -159,7 +158,10 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
             [.. outgoing]
         );
 
-    /// <summary>The learner must also have stored the membership that lists it, because until then it would not vote.</summary>
+    /// <summary>
+    /// Returns whether a learner is responsive and close enough to the end of the log to be promoted. It must also have stored
+    /// the membership that lists it, because until then it would not vote.
+    /// </summary>
     private bool HasCaughtUp(NodeId id) =>
         replication.PeerOf(id) is { State: ProgressState.Replicate } peer
         && peer.Match >= state.Membership.CurrentIndex

@@ -9,7 +9,7 @@ namespace RaftQueue.Consensus;
 /// </summary>
 public sealed class MembershipRecord : IEquatable<MembershipRecord>
 {
-    /// <summary>The maximum length of each list.</summary>
+    /// <summary>The maximum number of voters, of learners and of outgoing voters, each counted separately.</summary>
     public const int MaxMembers = 31;
 
     /// <summary>The maximum length of an address, in UTF-8 bytes.</summary>
@@ -61,7 +61,10 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// <summary>Returns whether this exact incarnation of the node is a current member.</summary>
     public bool Contains(NodeId id, Incarnation incarnation) => Find(id)?.Incarnation == incarnation;
 
-    /// <summary>Returns whether the current member with this id counts toward the quorum of either half.</summary>
+    /// <summary>
+    /// Returns whether the current member with this id counts toward a quorum, either as a voter or as an outgoing voter of a
+    /// joint membership.
+    /// </summary>
     public bool IsVoter(NodeId id)
     {
         if (FindIn(_voters, id) is not null)
@@ -70,7 +73,6 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
             && (FindIn(_learners, id) is not { } learner || learner.Incarnation == outgoing.Incarnation);
     }
 
-    /// <summary>Returns the bounded binary encoding that <see cref="TryDecode"/> reads.</summary>
     public byte[] Encode() => MembershipCodec.Encode(this);
 
     /// <summary>Returns false for any input that <see cref="Encode"/> could not have produced. Never throws.</summary>

@@ -15,7 +15,8 @@ internal sealed class LeaderReplication
     private const int SilenceTimeouts = 10;
 
     /// <summary>
-    /// An apply loop counts as making progress if it has been stalled for at most the election timeout divided by this value.
+    /// A peer is only considered able to take over leadership if its apply loop has been stalled for at most the election timeout
+    /// divided by this value.
     /// </summary>
     private const int ProgressDivisor = 4;
 
@@ -49,7 +50,7 @@ internal sealed class LeaderReplication
 
     public long QuorumCheckMs { get; private set; }
 
-    /// <summary>The time at which lagging peers are notified of the commit index.</summary>
+    /// <summary>The time at which peers that do not yet know the commit index are notified of it.</summary>
     public long CommitNoticeDueMs { get; private set; } = long.MaxValue;
 
     /// <summary>Whether too many bytes of this leader's entries are uncommitted or not yet durable locally.</summary>
@@ -144,8 +145,8 @@ internal sealed class LeaderReplication
         peer.IsLogStalled = message.Reject;
         peer.IsUnfit = message.Unfit;
         peer.WantsCheckpoint = message.Force;
-        // Ignore stale replies, including those that were buffered in the sockets while this process was paused. If a peer does
-        // not report its apply stall time, the reason why it is unfit is unknown.
+        // Ignore stale replies, including those that were buffered in the sockets while this process was paused. An older peer
+        // does not report its apply stall time, so if it is unfit to lead, assume a stall of one election timeout.
         if (message.Context >= Math.Max(_countedFromRound, peer.Round))
             peer.RecordApplyStall(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
         RecordReply(peer, message.Context);
@@ -198,8 +199,9 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Returns whether a quorum can store new work without the nodes whose disks are full, whose reserve is meant for finishing
-    /// jobs. A silent node also counts as unavailable, but only if some other node is full.
+    /// Returns whether enough voters have disk space to form a quorum for new work. A full node does not count, because its
+    /// remaining space is reserved for finishing jobs. Unresponsive nodes do not count either, but the result is always true if
+    /// no peer is full.
     /// </summary>
     public bool HasCapacity() => !_peers.Exists(IsFull) || Quorum.Reached(_state.Members!, CapacityOf) > 0;
 
@@ -305,7 +307,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Sends the commit index and the peer's match index. A follower that restarted no longer knows how much of its log matches.
+    /// Sends a heartbeat with the commit index and the peer's match index. The match index is included because a follower that
+    /// restarted no longer knows how much of its log matches the leader's.
     /// </summary>
     private void SendHeartbeat(Progress peer, ulong round)
     {
@@ -368,7 +371,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// A peer that has not responded recently is probed without entries, which would only fill up a dead connection.
+    /// Reads the next entries to send to a peer. Returns none when probing a peer that has not responded recently, because they
+    /// would only fill up a dead connection.
     /// </summary>
     private List<LogEntry> ReadFor(Progress peer)
     {
@@ -421,12 +425,16 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Returns whether the voters with working disks might form a quorum without this leader. If so, peers that respond but
-    /// cannot write do not count toward its quorum check. With three voters, such a quorum would have to include this leader. If
-    /// too many disks are stalled for any quorum, no other leader could commit either, while this one can still confirm reads.
+    /// cannot write do not count toward its quorum check, so that it steps down. With three voters, no such quorum exists,
+    /// because it would have to include this leader. If too many disks are stalled for any quorum, no other leader could commit
+    /// either, while this one can still confirm reads.
     /// </summary>
     private bool OthersMayFormQuorum() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, CanPersistOf) == 1;
 
-    /// <summary>A peer that is unfit to lead for a reason other than a stalled apply loop has a full disk.</summary>
+    /// <summary>
+    /// Returns whether the peer's disk is full. Peers do not report this directly, so it is inferred when a peer is unfit to lead
+    /// although its apply loop is not stalled.
+    /// </summary>
     private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs;
 
     private long CapacityOf(NodeId id)
@@ -438,7 +446,7 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Returns 1 if the node's disk may be able to persist votes. A stall reported by a now silent voter is ignored as stale.
+    /// Returns 0 if the node recently reported stalled log writes and therefore cannot persist a vote, otherwise 1.
     /// </summary>
     private long CanPersistOf(NodeId id) => PeerOf(id) is { IsLogStalled: true } peer && !IsStale(peer.ApplyReportedMs) ? 0 : 1;
 }

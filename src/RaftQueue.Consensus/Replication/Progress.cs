@@ -35,10 +35,10 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// </summary>
     public bool AwaitsDisk { get; set; }
 
-    /// <summary>The latest read round that the peer has acknowledged.</summary>
+    /// <summary>The latest heartbeat round that the peer has acknowledged, which is used to confirm linearizable reads.</summary>
     public ulong Round { get; private set; }
 
-    /// <summary>Whether the peer has responded in the current check-quorum interval.</summary>
+    /// <summary>Whether the peer has responded since the leader last checked that it still has a quorum.</summary>
     public bool Active { get; set; }
 
     /// <summary>Whether the peer last reported stalled log writes.</summary>
@@ -53,11 +53,11 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// <summary>How long the peer's apply loop had been stalled, according to its last report.</summary>
     public long ApplyStuckMs { get; private set; }
 
-    /// <summary>The monotonic time of that report, or -1 if there was none.</summary>
+    /// <summary>The monotonic time at which the peer last reported <see cref="ApplyStuckMs"/>, or -1 if it never has.</summary>
     public long ApplyReportedMs { get; private set; } = -1;
 
     /// <summary>
-    /// Whether no in-flight message was acknowledged between the last two heartbeats, which suggests that they were lost.
+    /// Whether the messages in flight went unacknowledged between the last two heartbeats, which suggests that they were lost.
     /// </summary>
     public bool Stalled { get; set; }
 
@@ -88,7 +88,8 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     }
 
     /// <summary>
-    /// Called for each heartbeat. Detects whether the messages that were in flight at the previous one are still unacknowledged.
+    /// Called for each heartbeat. Sets <see cref="Stalled"/> if the messages that were in flight at the previous heartbeat are
+    /// still unacknowledged.
     /// </summary>
     public void OnHeartbeat()
     {
@@ -149,10 +150,12 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
 
     /// <summary>
     /// Handles a rejected Append whose preceding entry was <paramref name="rejected"/>. <paramref name="possibleMatch"/> is the
-    /// last entry that may match. Returns false if the rejection is stale. A peer that rejects a probe for entries that it once
-    /// acknowledged has lost them to corruption and is below its vote floor. Its match index then moves back, but the commit
-    /// index does not.
+    /// last entry that may match. Returns false if the rejection is stale.
     /// </summary>
+    /// <remarks>
+    /// A peer that rejects a probe for entries that it once acknowledged has lost them to corruption. Its match index then moves
+    /// back, but the commit index does not.
+    /// </remarks>
     public bool HandleRejection(LogIndex rejected, LogIndex possibleMatch)
     {
         switch (State)

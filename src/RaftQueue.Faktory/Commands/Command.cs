@@ -12,7 +12,7 @@ internal sealed record Command(
     bool IsNewWork
 )
 {
-    /// <summary>The allowance for everything except a job's arguments, which have their own limit.</summary>
+    /// <summary>The maximum length of a command line, not counting a job's arguments, which have their own limit.</summary>
     private const int OtherBytes = 128 * 1024;
 
     private static readonly Dictionary<string, Command> All = new(StringComparer.Ordinal)
@@ -21,7 +21,8 @@ internal sealed record Command(
         ["PUSHB"] = new(PushHandler.PushManyAsync, static limits => limits.BatchBytes, IsNewWork: true),
         ["FETCH"] = new(FetchHandler.FetchAsync, ShortLimit, IsNewWork: true),
         ["ACK"] = new(FinishHandler.AckAsync, ShortLimit, IsNewWork: false),
-        ["FAIL"] = new(FinishHandler.FailAsync, static _ => 8 * OtherBytes, IsNewWork: false), // Includes a backtrace.
+        // The limit is larger because FAIL includes a backtrace.
+        ["FAIL"] = new(FinishHandler.FailAsync, static _ => 8 * OtherBytes, IsNewWork: false),
         ["BEAT"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),
         ["END"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),
         ["INFO"] = new(InfoHandler.RunAsync, ShortLimit, IsNewWork: false),
@@ -39,7 +40,6 @@ internal sealed record Command(
         ),
     };
 
-    /// <summary>Returns the command with this name, or null if there is none.</summary>
     public static Command? Find(string name) => All.GetValueOrDefault(name);
 
     private static int ShortLimit(FaktoryLimits limits) => OtherBytes;

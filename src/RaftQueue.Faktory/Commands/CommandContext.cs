@@ -3,8 +3,7 @@ using System.Text;
 namespace RaftQueue.Faktory.Commands;
 
 /// <summary>The context of one client command.</summary>
-/// <param name="FrontEnd">The front end that executes the command.</param>
-/// <param name="Worker">The client's <c>wid</c>, which is empty for a producer.</param>
+/// <param name="Worker">The client's Faktory worker id (<c>wid</c>), which is empty for a producer.</param>
 /// <param name="Arguments">The text after the verb: JSON or a list of names.</param>
 /// <param name="Aborted">Signaled when the client disconnects.</param>
 internal sealed record CommandContext(

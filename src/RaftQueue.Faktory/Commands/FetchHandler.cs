@@ -8,12 +8,17 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>Implements FETCH.</summary>
+/// <summary>
+/// Implements the Faktory FETCH command, which leases one job and waits up to two seconds for one to become available.
+/// </summary>
 internal static class FetchHandler
 {
     private const long WaitMs = 2000;
 
-    /// <summary>A lease always grants at least one job, regardless of its size.</summary>
+    /// <summary>
+    /// The byte limit of the lease request. A lease always grants at least one job, so a limit of one byte yields exactly one
+    /// job, as FETCH requires.
+    /// </summary>
     private const int MaxBytes = 1;
 
     public static async Task<ReadOnlyMemory<byte>> FetchAsync(CommandContext context)
@@ -47,7 +52,8 @@ internal static class FetchHandler
     private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, CommandOutcome leased)
     {
         FetchedJob job = Read(leased);
-        // The reservation time is stored in the job, and Faktory workers never extend a lease, so extend it here.
+        // The job's own lease duration (reserve_for) is only known now that it has been leased with the default. Faktory workers
+        // never extend a lease, so apply that duration here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)
         {
             TokenResult extended = await context

@@ -38,7 +38,10 @@ internal static class FinishHandler
 
     private static string JidOf(JsonDocument json) => json.RootElement.Text("jid") ?? throw new FaktoryException("missing jid");
 
-    /// <summary>Formats a failure for people: the error type and message on the first line, followed by the backtrace.</summary>
+    /// <summary>
+    /// Converts the arguments of FAIL to the job's error text: the error type and message on the first line, followed by the
+    /// backtrace.
+    /// </summary>
     private static byte[] ErrorOf(JsonElement failure)
     {
         string message = failure.Text("message") ?? "";

@@ -8,7 +8,9 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>Implements INFO, using this node's local state.</summary>
+/// <summary>
+/// Implements the Faktory INFO command, which returns queue and server statistics from this node's local state.
+/// </summary>
 internal static class InfoHandler
 {
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)

@@ -8,7 +8,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>Implements MUTATE, which changes many jobs. The response is sent once the operation has started.</summary>
+/// <summary>
+/// Implements the Faktory MUTATE command, which discards or requeues the scheduled, retrying or dead jobs that match a filter.
+/// The response is sent once the bulk operation has started.
+/// </summary>
 internal static class MutateHandler
 {
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)

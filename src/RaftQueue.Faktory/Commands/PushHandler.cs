@@ -9,7 +9,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>Implements PUSH and PUSHB.</summary>
+/// <summary>Implements the Faktory commands PUSH, which enqueues one job, and PUSHB, which enqueues a batch.</summary>
 internal static class PushHandler
 {
     private const int MaxJobs = 10_000;
@@ -23,7 +23,10 @@ internal static class PushHandler
             : Reply.Ok;
     }
 
-    /// <summary>Responds with the errors of the jobs that were not enqueued, keyed by <c>jid</c>.</summary>
+    /// <summary>
+    /// Implements PUSHB. The response contains an error for each job that was not enqueued, keyed by its Faktory job id
+    /// (<c>jid</c>).
+    /// </summary>
     public static async Task<ReadOnlyMemory<byte>> PushManyAsync(CommandContext context)
     {
         using JsonDocument json = JsonText.Parse(context.Arguments);
@@ -65,8 +68,8 @@ internal static class PushHandler
     private static async Task<string?> EnqueueAsync(CommandContext context, PushedJob[] jobs, int part)
     {
         byte[] queue = jobs[0].Queue;
-        // A client that lost the response resends the same line, and the jids make each line unique, so the line serves as the
-        // key.
+        // Use a hash of the command line as the idempotency key. A client that lost the response resends the same line, and the
+        // job ids in it make every other line different.
         string line = Convert.ToHexStringLower(SHA256.HashData(context.Arguments.Span));
         IdempotencyKey key = IdempotencyKey.Of("", $"faktory/{part}", line, body: default);
         return FaktoryException.ErrorOf(

@@ -3,12 +3,15 @@ using System.Text.Unicode;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>Parses the JSON that clients send.</summary>
 internal static class JsonText
 {
-    /// <summary>64 levels for a job's arguments, as for any payload, plus the enclosing job and the array of a PUSHB.</summary>
+    /// <summary>
+    /// The maximum JSON nesting depth: 64 levels for a job's arguments, as for any payload, plus one for the enclosing job and
+    /// one for the array of a PUSHB.
+    /// </summary>
     private const int MaxDepth = 66;
 
+    /// <summary>Parses the JSON argument of a command.</summary>
     /// <exception cref="FaktoryException">The text is not valid JSON or contains invalid Unicode.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> text)
     {
@@ -39,7 +42,10 @@ internal static class JsonText
     public static string? Text(this JsonElement json, string name) =>
         json.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    /// <summary>Unpaired surrogates are only detected when a string is decoded.</summary>
+    /// <summary>
+    /// Throws if any string contains an unpaired surrogate escape. The JSON parser only detects these when a string is decoded,
+    /// so every escaped string is decoded here.
+    /// </summary>
     private static void CheckEscapes(ReadOnlySpan<byte> text)
     {
         var reader = new Utf8JsonReader(text, new JsonReaderOptions { MaxDepth = MaxDepth });

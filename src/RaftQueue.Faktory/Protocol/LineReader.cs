@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>Reads lines from one client.</summary>
 internal sealed class LineReader(PipeReader input)
 {
     /// <summary>

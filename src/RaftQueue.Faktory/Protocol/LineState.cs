@@ -1,6 +1,5 @@
 namespace RaftQueue.Faktory.Protocol;
 
-/// <summary>The result of reading a line.</summary>
 internal enum LineState
 {
     /// <summary>The client has closed the stream.</summary>

@@ -9,7 +9,7 @@ namespace RaftQueue.Faktory.Protocol;
 /// <summary>One client session, from the greeting to the disconnect. Commands are processed sequentially.</summary>
 internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection client)
 {
-    /// <summary>A longer line requires a buffer reservation.</summary>
+    /// <summary>The maximum length of a line that is read without first reserving buffer space from the server.</summary>
     private const int ShortLineBytes = 16 * 1024;
 
     private const int MaxVerbCharacters = 16;
@@ -66,7 +66,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         }
     }
 
-    /// <summary>Processes one command. Returns false if the session has ended.</summary>
+    /// <summary>Reads and executes one command. Returns false if the client disconnected or sent END.</summary>
     private async Task<bool> ProcessNextAsync()
     {
         LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping).ConfigureAwait(false);

@@ -7,10 +7,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.WorkUnits;
 
-/// <summary>A job in the form that a Faktory worker receives.</summary>
-/// <param name="Jid">The id with which the worker finishes the job.</param>
-/// <param name="Token">The lease token.</param>
-/// <param name="ReserveMs">How long the worker may hold the job.</param>
+/// <summary>A leased job in the form that a Faktory worker receives.</summary>
+/// <param name="Jid">The Faktory job id, which the worker sends with ACK or FAIL.</param>
+/// <param name="ReserveMs">The lease duration.</param>
 /// <param name="Json">The complete job as JSON.</param>
 internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, ReadOnlyMemory<byte> Json)
 {
@@ -33,7 +32,8 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             json.WriteString("jid", jid);
             json.WriteString("queue", job.Queue);
             ReadOnlySpan<byte> type = JobContent.FindText(job.Content, ContentField.Type);
-            json.WriteString("jobtype", type.IsEmpty ? job.Queue : type); // Workers dispatch on this field.
+            // Workers choose a handler by jobtype, so it must not be empty.
+            json.WriteString("jobtype", type.IsEmpty ? job.Queue : type);
             WriteArguments(json, job);
             var written = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
             if (job.Attempt > 1)
@@ -59,7 +59,9 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>A payload that is not an array becomes the only argument.</summary>
+    /// <summary>
+    /// Writes the job's payload as Faktory's <c>args</c> array. A payload that is not an array becomes the only argument.
+    /// </summary>
     private static void WriteArguments(Utf8JsonWriter json, scoped in JobView job)
     {
         json.WritePropertyName("args");
@@ -88,7 +90,10 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         return line;
     }
 
-    /// <summary>Describes the previous attempt. Faktory counts retries, so a job that has failed once has a count of 0.</summary>
+    /// <summary>
+    /// Writes Faktory's <c>failure</c> object, which describes the previous attempt. Faktory counts retries, so a job that has
+    /// failed once has a <c>retry_count</c> of 0.
+    /// </summary>
     private static void WriteFailure(Utf8JsonWriter json, scoped in JobView job)
     {
         json.WriteStartObject("failure");

@@ -60,10 +60,16 @@ internal static class PreservedFields
         return null;
     }
 
-    /// <summary>Returns the id with which a worker finishes the job.</summary>
+    /// <summary>
+    /// Returns the Faktory job id: the preserved <c>jid</c>, or the RaftQueue job id if the job was not pushed by a Faktory
+    /// client.
+    /// </summary>
     public static string JidOf(JsonDocument? fields, JobId id) => fields?.RootElement.Text("jid") ?? id.ToString();
 
-    /// <summary>As in Faktory, empty fields are omitted because some workers cannot parse them.</summary>
+    /// <summary>
+    /// Returns whether a field is null or an empty string. As in Faktory, such fields are omitted because some workers cannot
+    /// parse them.
+    /// </summary>
     private static bool IsAbsent(JsonElement value) =>
         value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.String && value.ValueEquals(""));
 

@@ -15,7 +15,10 @@ internal sealed class PushedJob
     private const int DefaultRetries = 25;
     private const int MaxRetries = 999_999;
 
-    /// <summary>As in Faktory, 25 retries span three weeks, so that an outage of several days loses no jobs.</summary>
+    /// <summary>
+    /// The retry backoff of pushed jobs. As in Faktory, 25 retries span three weeks, so that an outage of several days loses no
+    /// jobs.
+    /// </summary>
     private static readonly RetryPolicy Backoff = new(
         BackoffKind.Exponential,
         BaseMs: 15_000,
@@ -58,6 +61,7 @@ internal sealed class PushedJob
 
     public byte[] Queue { get; }
 
+    /// <summary>Validates and converts a job from PUSH or PUSHB.</summary>
     /// <exception cref="FaktoryException">The job is invalid.</exception>
     public static PushedJob Read(JsonElement job, FaktoryLimits limits) =>
         job.ValueKind == JsonValueKind.Object
@@ -83,12 +87,14 @@ internal sealed class PushedJob
             RunAtMs = _runAtMs,
             MaxAttempts = Math.Max(_retries, 0) + 1,
             Retry = Backoff,
-            // With retry 0, a failed job is discarded. With -1, it is retained as dead.
+            // In Faktory, a failed job with "retry": 0 is discarded, and one with "retry": -1 is retained as dead.
             KeepDeadMs = _retries == 0 ? 0 : null,
         }.Write(writer);
     }
 
-    /// <summary>Returns null if the field is missing. An integer may be written as 5.0.</summary>
+    /// <summary>
+    /// Reads a numeric field as an integer, also accepting a form such as 5.0. Returns null if the field is missing or null.
+    /// </summary>
     private static long? Number(JsonElement job, string name)
     {
         if (!job.TryGetProperty(name, out JsonElement value) || value.ValueKind == JsonValueKind.Null)
@@ -103,7 +109,7 @@ internal sealed class PushedJob
     {
         if (job.Text("at") is not { Length: > 0 } text)
             return null;
-        // A timestamp without an offset is ambiguous.
+        // Reject a timestamp without a UTC offset, because it is ambiguous.
         return job.GetProperty("at").TryGetDateTime(out DateTime at) && at.Kind != DateTimeKind.Unspecified
             ? Math.Clamp(new DateTimeOffset(at.ToUniversalTime()).ToUnixTimeMilliseconds(), 0, JobLimits.MaxTimeMs)
             : throw new FaktoryException($"invalid timestamp for 'at': '{text}'");

@@ -9,7 +9,7 @@ internal static class Reservation
 {
     public const long MaxSeconds = 86_400;
 
-    /// <summary>The reservation of a job without that field.</summary>
+    /// <summary>The lease duration of a job that has no <c>reserve_for</c> field.</summary>
     public const long DefaultMs = 1_800_000;
 
     private const long MinSeconds = 60;

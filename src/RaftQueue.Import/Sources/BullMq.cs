@@ -10,7 +10,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
 {
     private const string Prefix = "bull:";
 
-    // The low bits of a delayed job's score order it within a millisecond.
+    // The score of a delayed job is its due time in ms multiplied by this value. The low bits order jobs within a millisecond.
     private const double ScoresPerMillisecond = 4096;
     private static readonly string[] KnownRepeatOptions =
     [
@@ -134,7 +134,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
             };
         });
 
-    /// <summary>BullMQ always stores the next job of a schedule, so the schedule is reconstructed from that job.</summary>
+    /// <summary>Reconstructs a recurring schedule from its next job, which BullMQ always stores in advance.</summary>
     private static SourceJob ReadSchedule(SourceJob next, NewJob job, JsonElement repeat, Dictionary<string, RedisValue> hash)
     {
         string name = TextOf(hash, "rjk");
@@ -157,7 +157,8 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
     }
 
     /// <summary>
-    /// Returns the deduplication key. While it exists, BullMQ accepts no other job with the same deduplication id.
+    /// Returns the Redis key that BullMQ uses to deduplicate this job, if any. It must be deleted with the job, because BullMQ
+    /// accepts no other job with the same deduplication id while it exists.
     /// </summary>
     private static string[] DeduplicationKeys(RedisCollection collection, Dictionary<string, RedisValue> job) =>
         job.TryGetValue("deid", out RedisValue id) ? [$"{Prefix}{collection.Queue}:de:{id}"] : [];
@@ -178,13 +179,18 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         };
     }
 
-    /// <summary>Versions before 5 use a different field name.</summary>
+    /// <summary>
+    /// Returns the number of attempts made so far. BullMQ stores it as <c>atm</c>, or as <c>attemptsMade</c> before version 5.
+    /// </summary>
     private static int AttemptsMade(Dictionary<string, RedisValue> job) =>
         NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
 
     private static string KeyOf(RedisCollection collection, Entry entry) => $"{Prefix}{collection.Queue}:{entry.Value}";
 
-    /// <summary>Workers name their connections after their queue, optionally followed by their own name.</summary>
+    /// <summary>
+    /// Returns whether a Redis client name belongs to a worker of the queue. BullMQ workers name their connections after their
+    /// queue, optionally followed by their own name.
+    /// </summary>
     private static bool IsWorker(string client, string queue) =>
         client == queue || client.StartsWith(queue + ":w:", StringComparison.Ordinal);
 

@@ -27,7 +27,8 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
     };
 
     /// <summary>
-    /// SQS allows few characters in queue names. Celery replaces the others, and its workers poll the resulting name.
+    /// Returns the name under which Celery polls this queue over SQS. SQS allows few characters in queue names, so Celery
+    /// replaces the others.
     /// </summary>
     public override string MapQueueName(string queue) =>
         string.Concat(
@@ -160,7 +161,10 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
             };
         });
 
-    /// <summary>Detects chains and chords. Only JSON bodies can be inspected; pickled messages are imported unchanged.</summary>
+    /// <summary>
+    /// Returns whether a task is part of a Celery chain or chord, which cannot be imported. Only JSON bodies can be inspected, so
+    /// the result is false for pickled messages.
+    /// </summary>
     private static bool IsPartOfWorkflow(JsonElement message)
     {
         if (TextOf(message, "content-type") != "application/json")
@@ -175,7 +179,9 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
     private static bool HasLink(JsonElement task, string name) =>
         task.TryGetProperty(name, out JsonElement more) && more.ValueKind != JsonValueKind.Null && more.GetRawText() != "[]";
 
-    /// <summary>A time without an offset is in UTC, regardless of the application's time zone.</summary>
+    /// <summary>
+    /// Reads a timestamp header. Celery writes a time without an offset in UTC, regardless of the application's time zone.
+    /// </summary>
     private static DateTimeOffset? TimeOf(JsonElement headers, string name) =>
         TextOf(headers, name) is { } text
             ? DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal)

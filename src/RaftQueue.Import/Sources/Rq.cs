@@ -54,12 +54,11 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i]))];
     }
 
-    /// <summary>Converts a job.</summary>
-    /// <param name="collection">The collection that contains the id.</param>
-    /// <param name="entry">The job id.</param>
-    /// <param name="job">The job's hash, which is empty if the job has expired.</param>
-    /// <param name="hasDependents">Whether other jobs depend on it.</param>
-    /// <param name="error">The error of a dead job.</param>
+    /// <summary>Converts an RQ job.</summary>
+    /// <param name="entry">The entry that holds the job id.</param>
+    /// <param name="job">The job's Redis hash, which is empty if the job has expired.</param>
+    /// <param name="hasDependents">Whether other jobs depend on this job.</param>
+    /// <param name="error">The error, if the job is dead.</param>
     public static SourceJob Read(
         RedisCollection collection,
         Entry entry,

@@ -73,7 +73,10 @@ internal sealed class Sidekiq(IDatabase redis) : Source(redis)
         return Math.Max(1, retries + 1 - done);
     }
 
-    /// <summary>Returns the Active Job id and execution count, because a retry by Rails is a new job for Sidekiq.</summary>
+    /// <summary>
+    /// Returns the Rails Active Job id and execution count, or null if this is not an Active Job. It identifies the job better
+    /// than Sidekiq's id, because Rails retries a job by enqueuing a new Sidekiq job.
+    /// </summary>
     private static string? RailsId(JsonElement job)
     {
         JsonElement args = job.GetProperty("args");

@@ -8,14 +8,14 @@ internal abstract class Source(IDatabase redis)
 {
     private const int MaxTypeCharacters = 128;
 
-    // The server decides whether a payload is nested too deeply.
+    // The depth limit is generous, because it is up to the server to reject a payload that is nested too deeply.
     private static readonly JsonDocumentOptions DeepJsonOptions = new() { MaxDepth = 1000 };
 
     protected IDatabase Redis => redis;
 
     protected IServer Server => redis.Multiplexer.GetServers().First(static server => server.IsConnected && !server.IsReplica);
 
-    /// <summary>Whether jobs with identical content can be distinguished.</summary>
+    /// <summary>Whether the source's jobs have ids, so that jobs with identical content can be distinguished.</summary>
     public virtual bool HasIds => true;
 
     /// <summary>Maps a source queue name to its name in the cluster.</summary>
@@ -103,7 +103,8 @@ internal abstract class Source(IDatabase redis)
     protected static DateTimeOffset TimeOf(double unixSeconds) => DateTimeOffset.UnixEpoch.AddSeconds(unixSeconds);
 
     /// <summary>
-    /// In the source, no priority is the highest and larger numbers are lower. In RaftQueue, larger numbers are higher.
+    /// Converts a source priority to RaftQueue's 0 to 9, or returns null if the queue does not use priorities. In the source,
+    /// jobs without a priority run first and larger numbers run later, whereas in RaftQueue larger numbers run first.
     /// </summary>
     protected static int? PriorityOf(RedisCollection collection, int? priority) =>
         collection.HasPriorities ? Math.Clamp(9 - (priority ?? 0), 0, 9) : null;

@@ -3,8 +3,8 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>The outcome of a request with <see cref="LeaseParameters"/>.</summary>
-/// <param name="Leased">The outcome of leasing.</param>
+/// <summary>The result of a lease request.</summary>
+/// <param name="Leased">The outcome of the lease command, which contains the granted jobs.</param>
 /// <param name="Finished">One result for each batch in <see cref="LeaseParameters.Finish"/>.</param>
 public readonly record struct LeaseOutcome(CommandOutcome Leased, IReadOnlyList<TokenResults> Finished)
 {

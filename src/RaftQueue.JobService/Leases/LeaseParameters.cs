@@ -30,13 +30,15 @@ public sealed class LeaseParameters
 
     public byte[] Worker { get; init; } = [];
 
-    /// <summary>The outcomes to apply before leasing.</summary>
+    /// <summary>
+    /// The acks, nacks and reschedules that the worker sent with this request, which are applied before leasing.
+    /// </summary>
     public IReadOnlyList<TokenBatch> Finish { get; init; } = [];
 
     /// <summary>The idempotency key. If it is set, all queues must belong to one shard.</summary>
     public IdempotencyKey? Key { get; init; }
 
-    /// <summary>The same key, with the outcomes to apply as its body.</summary>
+    /// <summary>The request's idempotency key with a body hash that covers only <see cref="Finish"/>.</summary>
     public IdempotencyKey? FinishKey { get; init; }
 
     /// <summary>Builds one lease command for each run of consecutive queues in the same shard.</summary>
@@ -61,7 +63,10 @@ public sealed class LeaseParameters
         return segments;
     }
 
-    /// <summary>The key covers every parameter of the request except the wait time.</summary>
+    /// <summary>
+    /// Creates the idempotency envelope of the lease command. Its body hash covers every parameter of the request except the wait
+    /// time, so that a retry may wait for a different time.
+    /// </summary>
     private CommandEnvelope CreateEnvelope(IdempotencyKey key, PooledBuffer buffer)
     {
         WriteSegment(new MessagePackWriter(buffer), default, Queues, 0, Queues.Count, maxBytes: 0);

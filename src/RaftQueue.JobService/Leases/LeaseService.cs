@@ -11,9 +11,9 @@ public sealed class LeaseService(Node node)
     private readonly WeightedQueueSelector _selector = new();
 
     /// <summary>
-    /// Applies the request's outcomes, then leases jobs. If <paramref name="aborted"/> is signaled, the granted jobs are
-    /// released, unless they were granted under an idempotency key, because a retry may already have received them. The request's
-    /// buffers may be reused as soon as this method returns its task.
+    /// Applies the acks and nacks that the request carries, then leases jobs. If <paramref name="aborted"/> is signaled, the
+    /// granted jobs are released, unless they were granted under an idempotency key, because a retry may already have received
+    /// them. The request's buffers may be reused as soon as this method returns its task.
     /// </summary>
     public async Task<LeaseOutcome> LeaseAsync(LeaseParameters request, CancellationToken aborted)
     {

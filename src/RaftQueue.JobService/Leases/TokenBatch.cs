@@ -6,7 +6,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.JobService;
 
 /// <summary>A batch of lease tokens for one operation, encoded as one command per shard.</summary>
-/// <param name="verb">An ack, nack, extend, release or reschedule.</param>
+/// <param name="verb">The operation: an ack, nack, extend, release or reschedule.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="expectedBytes">The estimated total size of the commands.</param>
@@ -33,7 +33,10 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
         _tokenShards.Add(shard);
     }
 
-    /// <summary>Reserves the position of a token that the caller has already rejected.</summary>
+    /// <summary>
+    /// Adds a placeholder for a token that the caller has already rejected, so that the results stay aligned with the request's
+    /// items.
+    /// </summary>
     public void Skip() => _tokenShards.Add(null);
 
     public void Dispose()
@@ -43,7 +46,8 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
     }
 
     /// <summary>
-    /// Returns the command body for each shard, which the caller may take from its buffer. Empty if no token is submitted.
+    /// Returns the command body for each shard that has tokens in this batch. The caller may take ownership of a body's bytes
+    /// instead of copying them.
     /// </summary>
     internal IEnumerable<(ShardId Shard, PooledBuffer Body)> Commands() =>
         _byShard.Select(pair => (new ShardId(pair.Key), pair.Value.Finish()));
@@ -52,7 +56,7 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
     {
         if (_byShard.TryGetValue(shard.Value, out ShardTokens? tokens))
             return tokens;
-        // Usually all tokens belong to one shard.
+        // Usually all tokens belong to one shard, so only the first shard's buffer is preallocated.
         tokens = new ShardTokens(key, _byShard.Count == 0 ? expectedBytes : 0);
         _byShard.Add(shard.Value, tokens);
         return tokens;

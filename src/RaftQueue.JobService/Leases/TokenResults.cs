@@ -31,7 +31,7 @@ public sealed class TokenResults
     /// <summary>The result for each token, in the order in which they were added.</summary>
     public IReadOnlyList<TokenResult> Tokens => _tokens;
 
-    /// <summary>The commands that were applied, at most one per shard.</summary>
+    /// <summary>The outcomes of the commands that were applied, at most one per shard.</summary>
     public CommandOutcome[] Decided { get; }
 
     /// <summary>The failure that affects every token, or null if the tokens have individual results.</summary>

@@ -19,13 +19,15 @@ public static class WaitingWorkers
         return workers;
     }
 
-    /// <summary>Multiple requests from the same worker are merged.</summary>
+    /// <summary>
+    /// Adds the workers and queues from one node's encoded lease commands. Multiple requests from the same worker are merged.
+    /// </summary>
     private static void Add(SortedDictionary<string, SortedSet<string>> workers, ReadOnlySpan<byte> leases)
     {
         var reader = new MessagePackReader(leases);
         while (reader.Position < leases.Length)
         {
-            // The command was written by another version.
+            // Stop at a command that cannot be read, which a node with another version may have written.
             if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip())
                 return;
             string worker = Encoding.UTF8.GetString(command.Worker);

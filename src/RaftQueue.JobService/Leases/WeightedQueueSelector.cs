@@ -15,6 +15,7 @@ public sealed class WeightedQueueSelector
 
     private ulong _last;
 
+    /// <summary>Returns the queues in the order in which the next request should try them.</summary>
     /// <param name="queues">At least one queue.</param>
     /// <param name="weights">One weight per queue, each at least 1.</param>
     public IReadOnlyList<byte[]> Next(IReadOnlyList<byte[]> queues, IReadOnlyList<int> weights)

@@ -15,18 +15,17 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     private const int JobsPerPage = 1000;
 
     /// <summary>
-    /// The maximum number of reasons that are reported and (below) tracked individually. The remaining jobs are counted together.
+    /// The maximum number of groups that are reported. <c>MaxTracked</c> is the number that are counted individually. Jobs in
+    /// further groups count toward <see cref="Others"/>.
     /// </summary>
     private const int MaxReported = 100;
     private const int MaxTracked = 1000;
 
     /// <summary>Counts the jobs whose error contains a given text. Returns null if this node can no longer serve reads.</summary>
-    /// <param name="lists">The source of the jobs.</param>
     /// <param name="query">Selects the jobs. It must include <see cref="JobParts.Error"/>.</param>
     /// <param name="text">
-    /// The case-insensitive text, or empty for all jobs. As in a reason, <c>#</c> matches an id or number.
+    /// The case-insensitive text to search for, in which <c>#</c> matches an id or number. Empty for all jobs.
     /// </param>
-    /// <param name="cancellationToken">Cancels the count.</param>
     public static async Task<DeadReasons?> CountAsync(
         JobLists lists,
         JobQuery query,
@@ -114,7 +113,10 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
             reason.LastJob = new JobId(job.Sequence, shard, job.Slot);
         }
 
-        /// <summary>Also matches if the search text has <c>#</c> in place of ids and numbers, as a reason does.</summary>
+        /// <summary>
+        /// Returns whether the error contains the search text, either literally or after its ids and numbers are replaced by
+        /// <c>#</c>.
+        /// </summary>
         private bool Matches(string error) =>
             error.Contains(text, StringComparison.OrdinalIgnoreCase)
             || WithoutIds(error).Contains(text, StringComparison.OrdinalIgnoreCase);

@@ -84,7 +84,7 @@ public sealed class EventFeed(Node node, byte[] queue)
             )
         );
 
-    /// <summary>The read position in one shard's events.</summary>
+    /// <summary>Tracks how far this feed has read the events of one shard.</summary>
     private sealed class FollowedShard(ShardId id)
     {
         private readonly JobEvent[] _events = new JobEvent[EventsPerRead];
@@ -93,7 +93,10 @@ public sealed class EventFeed(Node node, byte[] queue)
         private LogIndex _readAt;
         private bool _isResumed;
 
-        /// <summary>Null if the feed starts with the next event and this node has not determined that position yet.</summary>
+        /// <summary>
+        /// The position of the last event read from this shard. Null if the feed starts with the next event and this node has not
+        /// determined that position yet.
+        /// </summary>
         public EventPosition? Position { get; set; }
 
         /// <summary>The events that the last <see cref="ReadAsync"/> returned.</summary>
@@ -105,7 +108,10 @@ public sealed class EventFeed(Node node, byte[] queue)
         /// <summary>Resumes from a position that the client supplied, which may come from another node.</summary>
         public void ResumeFrom(EventPosition position) => (Position, _isResumed) = (position, true);
 
-        /// <summary>Advances the position after all events from the last read were sent.</summary>
+        /// <summary>
+        /// Moves the position to the end of the last applied entry if the last read returned all available events. Called after
+        /// those events were sent.
+        /// </summary>
         public void Advance()
         {
             if (_count < _events.Length && Position < EventPosition.EndOf(_readAt))

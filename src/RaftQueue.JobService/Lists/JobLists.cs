@@ -9,10 +9,12 @@ namespace RaftQueue.JobService;
 /// <summary>Lists jobs in pages, oldest or newest first. Thread-safe.</summary>
 public sealed class JobLists(Node node) : IDisposable
 {
-    /// <summary>A page ends with the job that makes it reach this size.</summary>
+    /// <summary>The approximate maximum size of a page. The job that crosses this size is the last one included.</summary>
     private const int PageBytes = 1024 * 1024;
 
-    /// <summary>The number of jobs per read. No entries are applied during a read.</summary>
+    /// <summary>
+    /// The maximum number of jobs per state machine read. It is small because a read blocks the applying of log entries.
+    /// </summary>
     private const int JobsPerRead = 100;
 
     private readonly JobSearch _search = new(node);

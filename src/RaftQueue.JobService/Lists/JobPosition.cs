@@ -13,7 +13,8 @@ public readonly record struct JobPosition(ShardId Shard, ListedJob Job)
     public static JobPosition End { get; } = new(new ShardId(ushort.MaxValue), new ListedJob(long.MaxValue, ulong.MaxValue, 0));
 
     /// <summary>
-    /// Returns the equivalent bound within a shard: older jobs of that shard precede this position, and newer ones follow it.
+    /// Converts this position into a bound for a search in one shard, so that the shard's jobs compare to it as they would in the
+    /// order across all shards.
     /// </summary>
     public ListedJob In(ShardId shard) =>
         Job with

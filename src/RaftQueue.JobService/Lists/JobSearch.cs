@@ -29,11 +29,10 @@ internal sealed class JobSearch(Node node) : IDisposable
 
     public void Dispose() => _cache.Dispose();
 
-    /// <summary>Returns the matches, or null if this node can no longer serve reads.</summary>
-    /// <param name="filter">An encoded <see cref="JobFilter"/>.</param>
-    /// <param name="shards">The shards to search.</param>
-    /// <param name="cursor">The end of the previous page.</param>
-    /// <param name="cancellationToken">Cancels the search.</param>
+    /// <summary>
+    /// Returns the jobs after the cursor that match an encoded <see cref="JobFilter"/>, from the cache or a new scan. Returns
+    /// null if this node can no longer serve reads.
+    /// </summary>
     public async Task<FoundJobs?> FindAsync(
         byte[] filter,
         IReadOnlyList<ShardId> shards,

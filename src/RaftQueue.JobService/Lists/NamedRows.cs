@@ -13,7 +13,10 @@ namespace RaftQueue.JobService;
 /// <param name="writeRows">Writes consecutive rows after a name, until it reaches the row limit or the byte limit.</param>
 public sealed class NamedRows(NamedRows.WriteRows writeRows)
 {
-    /// <summary>A page ends with the row that makes it reach this size. Individual rows can be large.</summary>
+    /// <summary>
+    /// The approximate maximum size of a page, which is needed because individual rows can be large. The row that crosses this
+    /// size is the last one included.
+    /// </summary>
     private const int PageBytes = 512 * 1024;
 
     public delegate int WriteRows(JobStore store, ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into);
@@ -32,8 +35,8 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
         );
 
     /// <summary>
-    /// Merges the shards' rows into one page. If a shard's rows were truncated, more may follow, so the page ends at its last
-    /// row.
+    /// Merges the shards' rows into one page, ordered by name. If a shard reached the size limit, the page ends at that shard's
+    /// last row, because its unread rows could sort before those of other shards.
     /// </summary>
     public static (IReadOnlyList<Row> Rows, bool HasMore) Merge(ReadOutcome[] reads, int limit)
     {

@@ -23,7 +23,8 @@ public static class Throughput
         );
 
     /// <summary>
-    /// Sums the shards over the period for which all of them have data. A shard with no entries since startup had no jobs.
+    /// Sums the shards' counts per interval, over the period for which all of them have data. A shard that has applied no entries
+    /// since startup has no data and counts as zero.
     /// </summary>
     public static JobCounts[] Sum(ReadOutcome[] reads)
     {

@@ -31,7 +31,10 @@ public ref struct CommandEnvelope
         writer.WriteBinary(BodyHash);
     }
 
-    /// <summary>Starts reading a body with the given number of fields, leaving <paramref name="reader"/> at the second.</summary>
+    /// <summary>
+    /// Reads the array header and the envelope of a command body, leaving <paramref name="reader"/> at the next field. Returns
+    /// false if the body does not have the given number of fields.
+    /// </summary>
     internal static bool TryReadStart(
         ReadOnlySpan<byte> body,
         int fields,

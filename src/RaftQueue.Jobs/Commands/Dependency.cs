@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>An item of a <see cref="DependencyList"/>.</summary>
+/// <summary>A reference to a job that another job depends on, as an item of a <see cref="DependencyList"/>.</summary>
 public readonly record struct Dependency
 {
     /// <summary>If <see cref="Slot"/> is 0, the index of an earlier job in the same command.</summary>
@@ -15,7 +15,10 @@ public readonly record struct Dependency
     /// <summary>The dependency's shard, or -1 for the shard that holds the list.</summary>
     public int Shard { get; init; }
 
-    /// <summary>In an <see cref="AwaitCommand"/>, the number under which the sender subscribes; otherwise 0.</summary>
+    /// <summary>
+    /// In an <see cref="AwaitCommand"/>, the subscription number that the sending shard chose to identify reports about this job.
+    /// Otherwise 0.
+    /// </summary>
     public ulong Number { get; init; }
 
     public void Write(in MessagePackWriter writer)

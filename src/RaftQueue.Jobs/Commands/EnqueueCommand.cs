@@ -15,10 +15,9 @@ public ref struct EnqueueCommand
     public bool Single;
     public int Count;
 
-    /// <summary>Whether any job rejects the batch if its unique key is held.</summary>
+    /// <summary>Whether any job has <c>onConflict: reject</c>, so that a unique key conflict rejects the whole batch.</summary>
     public bool HasReject;
 
-    /// <summary>Whether any job has dependencies.</summary>
     public bool HasDependencies;
 
     /// <summary>

@@ -23,7 +23,10 @@ public ref struct FollowUp
         && JobSpec.TryRead(ref reader, out followUp.Job)
         && !ReferencesEarlierJob(followUp.Job.DependsOn);
 
-    /// <summary>References by index are only valid between the jobs of one enqueue.</summary>
+    /// <summary>
+    /// Returns whether any dependency refers to an earlier job by its index. That is only valid between the jobs of one enqueue
+    /// command, not in a follow-up.
+    /// </summary>
     private static bool ReferencesEarlierJob(ReadOnlySpan<byte> dependsOn)
     {
         for (var each = new DependencyList(dependsOn); each.MoveNext(); )

@@ -18,7 +18,6 @@ public ref struct PutQueueCommand
     /// <summary>The settings, as an encoded map.</summary>
     public ReadOnlySpan<byte> Settings;
 
-    /// <summary>Writes the command. <paramref name="settings"/> must be an encoded map.</summary>
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,

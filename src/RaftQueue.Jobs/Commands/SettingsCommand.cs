@@ -32,7 +32,7 @@ public static class SettingsCommand
         }
 
         settings = ReplicatedSettings.FromArray(values);
-        return values.SequenceEqual(settings.ToArray()) // Each value fits its field.
+        return values.SequenceEqual(settings.ToArray()) // Rejects a value that was truncated to fit its field.
             && settings.DefaultMaxAttempts >= 1
             && settings.DefaultLeaseMs >= 1
             && settings.OperationJobsPerEntry is >= 1 and <= JobLimits.TimersPerEntry

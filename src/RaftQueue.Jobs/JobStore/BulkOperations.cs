@@ -20,8 +20,8 @@ internal sealed class BulkOperations(
 ) : JobStorePart(state)
 {
     /// <summary>
-    /// The cost of processing one job, in points. An entry's budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/>
-    /// times this.
+    /// The cost of processing one job, in the work units ("points") that limit how much bulk work one log entry does. An entry's
+    /// budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times this value.
     /// </summary>
     private const int JobPoints = 16;
 
@@ -40,7 +40,10 @@ internal sealed class BulkOperations(
         return Accept(Begin(type, BulkAction.Retry, queue, new JobFilter { States = BitOf(JobState.Dead) }));
     }
 
-    /// <summary><paramref name="type"/> is <see cref="CommandType.Purge"/> or <see cref="CommandType.DeleteQueue"/>.</summary>
+    /// <summary>
+    /// Starts an operation that deletes all jobs in a queue that are not leased. <paramref name="type"/> is
+    /// <see cref="CommandType.Purge"/> or <see cref="CommandType.DeleteQueue"/>.
+    /// </summary>
     public OperationId BeginPurge(CommandType type, QueueState queue) =>
         Begin(type, BulkAction.Delete, queue, new JobFilter { States = JobFilter.AllStates & ~BitOf(JobState.Leased) });
 
@@ -74,7 +77,10 @@ internal sealed class BulkOperations(
 
     private static int BitOf(JobState state) => 1 << (int)state;
 
-    /// <summary><paramref name="filter"/> must list every matching state explicitly. With no states, no job matches.</summary>
+    /// <summary>
+    /// Starts an operation on the jobs that match <paramref name="filter"/>. The filter must list every matching state
+    /// explicitly, because here an empty set of states matches no job.
+    /// </summary>
     private OperationId Begin(
         CommandType type,
         BulkAction action,
@@ -113,14 +119,18 @@ internal sealed class BulkOperations(
         return ResultCode.Ok;
     }
 
-    /// <summary>Works on one operation until its share of points is spent. Returns the points spent.</summary>
+    /// <summary>
+    /// Works on one operation until it is done or has used its share of the entry's work budget (see <see cref="JobPoints"/>).
+    /// Returns the points used.
+    /// </summary>
     private int RunTurn(RunningOperation operation, int share)
     {
         ref OperationRecord record = ref operation.Record;
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
 
-        // One free step for each new job keeps the scan ahead of producers. The entries that added those jobs bound this work.
+        // For each job that arrived since the last turn, scan one extra step outside the budget, so that producers cannot outrun
+        // the scan. This work is bounded by the size of the entries that added those jobs.
         int arrivals = record.Arrivals;
         record.Arrivals = 0;
         for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--)
@@ -152,7 +162,10 @@ internal sealed class BulkOperations(
         return 1;
     }
 
-    /// <summary>Processes the first entry of the selection. Returns the cost in points.</summary>
+    /// <summary>
+    /// Applies the operation to the next job that it selected, or drops the job from the selection if it no longer qualifies.
+    /// Returns the cost in points (see <see cref="JobPoints"/>).
+    /// </summary>
     private int Process(RunningOperation operation, in JobSelection.Entry next, int pointsLeft)
     {
         readAhead.Selected(operation, (pointsLeft / JobPoints) + 1);
@@ -165,7 +178,8 @@ internal sealed class BulkOperations(
         _entry.Output.OperationSteps?.Add((operation.Record.Number, next.Sequence));
         QueueState queue = _queues.At(job.Queue);
 
-        // This is all the work of a purge or cancel. Other operations must not take a job that a purge or cancel has claimed.
+        // First apply any accepted purge or cancel to the job, because it takes precedence over other operations. If this
+        // operation is itself a purge or cancel, nothing else remains to do.
         bool exists = current.TrySettleClaims(queue, next.Slot, ref job);
         if (operation.Record.ClaimsJobs && exists)
             return JobPoints;
@@ -178,8 +192,9 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>
-    /// A job that was selected for a move may have become due since, and is still moved. A job that was selected for a retry or a
-    /// deletion may have run again since, so it must still match.
+    /// Moves, retries or deletes a selected job, and returns whether it changed. For a move, the job only needs to be in a
+    /// movable state, even if it has become due since it was selected. For a retry or deletion it must still match the filter,
+    /// because it may have run again.
     /// </summary>
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
@@ -198,7 +213,8 @@ internal sealed class BulkOperations(
     {
         if (!moved.TryMove(queue, slot, ref job, operation.Target))
             return false;
-        // Sending the message is the last step of a move.
+        // A move to another shard ends by sending a message, which takes the latest sequence number. Record it, because the
+        // operation is only reported as done once that message is delivered.
         if (!_state.IsOwn(operation.Target))
             operation.Record.LastMessage = _state.Root.LastSequence;
         return true;

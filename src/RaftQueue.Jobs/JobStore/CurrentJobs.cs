@@ -12,14 +12,15 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     : JobStorePart(state)
 {
     /// <summary>
-    /// Whether more timers are due than this entry may fire. Only then can a command encounter a job with an overdue transition.
-    /// The job is then settled immediately (<see cref="Settle"/>), so that the result depends on the timestamp and not on timer
-    /// progress.
+    /// Whether more timers are due than this entry may fire. Only then can a command encounter a job with an overdue transition,
+    /// such as an expired lease. <see cref="Settle"/> then applies the transition immediately, so that the result depends on the
+    /// timestamp and not on timer progress.
     /// </summary>
     public bool IsBehind => _entry.TimersLeft == 0 && _timers.NextMs <= _entry.Now;
 
     /// <summary>
-    /// Applies a job's overdue transitions and reloads it. Its sequence is 0 if it no longer exists for readers.
+    /// Applies a job's overdue transitions (lease expiry, job expiry and end of retention) and reloads it. If the job was
+    /// removed, <paramref name="job"/> is set to the default value, whose sequence is 0.
     /// </summary>
     private void Settle(QueueState queue, long slot, ref JobRecord job)
     {
@@ -44,7 +45,10 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         }
     }
 
-    /// <summary>Loads and settles a job. Returns false if it does not exist or its retention has expired.</summary>
+    /// <summary>
+    /// Loads a job and brings it up to date by applying pending purges, bulk cancels and overdue transitions. Returns false if
+    /// the job does not exist, was purged, or is past its retention.
+    /// </summary>
     public bool TryTouch(long slot, ulong sequence, out JobRecord job, out QueueState queue)
     {
         queue = null!;
@@ -64,11 +68,11 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         queue.IsDeleted || (_operations.AnyRunning && _operations.ClaimOn(slot, job) is not null);
 
     /// <summary>
-    /// Applies the accepted purges and bulk cancels to a job ahead of its turn, and reloads the job. They take effect when they
-    /// are
-    /// accepted: the job must not be leased, dead-lettered or reported as the holder of a unique key in the meantime.
+    /// Applies any accepted purge or bulk cancel to a job before the operation reaches it, and reloads the job. These operations
+    /// take effect when they are accepted, so the job must not be leased, dead-lettered or reported as the holder of a unique key
+    /// in the meantime.
     /// </summary>
-    /// <returns>False if the job no longer exists for readers; <paramref name="job"/> is then the default.</returns>
+    /// <returns>False if the job was deleted, in which case <paramref name="job"/> is the default value.</returns>
     public bool TrySettleClaims(QueueState queue, long slot, ref JobRecord job)
     {
         if (queue.IsDeleted)
@@ -95,7 +99,9 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         return true;
     }
 
-    /// <summary>Makes the first job of a tree ready, because it is due.</summary>
+    /// <summary>
+    /// Moves the earliest scheduled job in <paramref name="tree"/> to the ready state. Called when that job is due.
+    /// </summary>
     public void Promote(QueueState queue, DueTree tree)
     {
         Invariant.That(tree.Entries.TryFirst(out TreeEntry first), "a tree with a timer is not empty");
@@ -106,7 +112,7 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         states.MakeReady(queue, first.Value, ref job);
     }
 
-    /// <summary>Returns the slot of the job that holds the key at the entry's timestamp, or 0 if there is none.</summary>
+    /// <summary>Returns the slot of the job that holds a unique key at the entry's timestamp, or 0 if there is none.</summary>
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {
         long slot = _keys.Find(queue.Page.Value, key);
@@ -116,7 +122,8 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {
             TrySettleClaims(queue, slot, ref job);
-            slot = _keys.Find(queue.Page.Value, key); // A key with a window is still held.
+            // A key with a uniqueness window stays held even after its job is deleted.
+            slot = _keys.Find(queue.Page.Value, key);
             if (slot != 0)
                 job = _jobs.Load(slot);
         }

@@ -17,8 +17,9 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     : JobStorePart(state)
 {
     /// <summary>
-    /// Called after a job has died and was saved. It stays dead in its own queue if the dead-letter queue is full, if it has
-    /// dependencies or dependents, or if it has already died in that queue, which would be a cycle.
+    /// Moves a job that has just died and been saved to its queue's dead-letter queue, if there is one. The job stays dead in its
+    /// own queue if the dead-letter queue is full, if the job has dependencies or dependents, or if it has already died in that
+    /// queue, which would be a cycle.
     /// </summary>
     public void Forward(QueueState queue, long slot, ref JobRecord job)
     {
@@ -48,7 +49,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             lifecycle.Retain(queue, slot, ref job, JobState.Cancelled, job.Time, target);
     }
 
-    /// <summary>Writes the dead job as a <see cref="DeadLetterCommand"/> for the named queue, without the envelope.</summary>
+    /// <summary>
+    /// Writes the body of the <see cref="DeadLetterCommand"/> that enqueues the dead job in queue <paramref name="name"/>. The
+    /// caller writes the envelope.
+    /// </summary>
     private void WriteContent(in MessagePackWriter writer, byte[] name, long slot, in JobRecord job)
     {
         _jobs.Run.Load(job.Run);
@@ -59,7 +63,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         JobCopies.SpecOf(_jobs, job).Write(writer);
     }
 
-    /// <summary>Returns <see cref="DeadLetterCommand.DiedIn"/> for a job that has died in its current queue.</summary>
+    /// <summary>
+    /// Returns the name hashes of all queues in which the job has died, including its current queue. See
+    /// <see cref="DeadLetterCommand.DiedIn"/>.
+    /// </summary>
     private byte[] DiedIn(QueueState queue, in JobRecord job)
     {
         ReadOnlySpan<byte> before = _jobs.Rare(job).DiedIn;
@@ -70,8 +77,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     }
 
     /// <summary>
-    /// The result is a reference to the new job, or nil if it was rejected. Both are stored under the message's key, so that a
-    /// late duplicate of a rejected message is not accepted.
+    /// Applies a dead letter from another shard. The result is a reference to the new job, or nil if it was rejected. Either
+    /// result is stored under the message's idempotency key, so that a late duplicate of a rejected message is not accepted.
     /// </summary>
     public ResultCode ApplyDeadLetter(ReadOnlySpan<byte> body)
     {
@@ -82,7 +89,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return ResultCode.Ok;
     }
 
-    /// <summary>Creates the copy. It does not hold its unique key, so it is never treated as a duplicate.</summary>
+    /// <summary>
+    /// Creates the dead job's copy in the dead-letter queue. Returns false if a queue or storage limit prevents it. The copy does
+    /// not hold its unique key, so it is never treated as a duplicate.
+    /// </summary>
     private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference target)
     {
         target = default;

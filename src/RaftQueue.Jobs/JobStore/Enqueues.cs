@@ -26,7 +26,8 @@ internal sealed class Enqueues(
     /// <summary>The slot of the job that was last created or found.</summary>
     public long LastSlot { get; private set; }
 
-    /// <param name="body">An <see cref="EnqueueCommand"/>.</param>
+    /// <summary>Applies an enqueue command.</summary>
+    /// <param name="body">An encoded <see cref="EnqueueCommand"/>.</param>
     /// <param name="schedule">The name of the schedule that is firing, if any.</param>
     /// <param name="scheduledForMs">The scheduled time of that run.</param>
     public ResultCode Apply(ReadOnlySpan<byte> body, byte[]? schedule = null, long scheduledForMs = 0)
@@ -97,7 +98,7 @@ internal sealed class Enqueues(
         _entry.MixOutcome((ulong)LastSlot);
     }
 
-    /// <summary>Writes the result for the last job.</summary>
+    /// <summary>Writes the enqueue result for the job in <see cref="LastSlot"/>.</summary>
     private void WriteResult(in MessagePackWriter writer, bool single, bool isNew, bool? replaced)
     {
         JobRecord job = _jobs.Load(LastSlot);
@@ -135,7 +136,10 @@ internal sealed class Enqueues(
         return _derivedKey.Derive(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
     }
 
-    /// <summary>Finds the jobs whose unique key conflicts reject the batch, and writes them as its result.</summary>
+    /// <summary>
+    /// Returns whether any job with <c>onConflict: reject</c> has a unique key that is already held, by an existing job or an
+    /// earlier one in the batch. If so, writes the conflicts as the command's result.
+    /// </summary>
     private bool HasUniqueConflict(QueueState? queue, scoped in EnqueueCommand command)
     {
         if (command.Count > _batchHashes.Length)
@@ -173,7 +177,10 @@ internal sealed class Enqueues(
         return true;
     }
 
-    /// <summary>Finds the jobs that depend on a nonexistent job, and writes them as the result.</summary>
+    /// <summary>
+    /// Returns whether any job in the command depends on a job that does not exist. If so, writes the missing dependencies as the
+    /// command's result.
+    /// </summary>
     private bool IsAnyMissing(scoped in EnqueueCommand command)
     {
         var rows = new List<(int Index, Dependency Missing)>();
@@ -222,7 +229,8 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Returns whether the job's unique key is held. No job is created then, so its dependencies do not matter.
+    /// Returns whether another job holds this job's unique key. If so, no job is created, and its dependencies need not be
+    /// checked.
     /// </summary>
     private bool IsHeld(QueueState? queue, scoped in JobSpec spec)
     {
@@ -263,7 +271,8 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Creates a dead letter or a moved job, which shows its unique key and never holds it, not even after a retry.
+    /// Creates the copy of a dead-lettered or moved job and returns its slot. The copy displays the original's unique key but
+    /// never holds it, even after a retry.
     /// </summary>
     public long CreateCopy(QueueState queue, scoped JobSpec spec)
     {
@@ -338,7 +347,8 @@ internal sealed class Enqueues(
             return slot;
         if (!spec.Error.IsEmpty)
             job.Run = RecordImportedError(spec.Error, district);
-        // Keeps the job out of the dead-letter queue.
+        // If a later job in this command depends on this one, keep this job out of the dead-letter queue, so that the dependency
+        // can still be resolved.
         if (_referenced.Contains(_earlier.Count))
             dependents.Hold(id, durationMs: 0);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
@@ -383,9 +393,9 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Replaces the holder's payload, content, priority and due time with those of the new job. Returns false if the holder is
-    /// leased, or has finished and only its window remains. The new payload must not run before the new job's dependencies, so
-    /// the holder gets them in addition to its own, and is not replaced if it cannot accept them.
+    /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
+    /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
+    /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
     /// </summary>
     private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
     {
@@ -439,9 +449,9 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
-    /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
-    /// read-only, so a key that has just expired may count as held.
+    /// Returns the capacity, in jobs, that this enqueue must wait for if the queue is full. Returns 0 if the enqueue should not
+    /// wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold that many. This method
+    /// does not modify the state, so a unique key that has just expired may count as held.
     /// </summary>
     public int RequiredCapacity(scoped in EnqueueCommand command)
     {
@@ -451,7 +461,6 @@ internal sealed class Enqueues(
         return created <= queue.Settings.MaxJobs ? created : 0;
     }
 
-    /// <summary>Checks whether the queue has capacity for the new jobs in a command.</summary>
     private ResultCode CheckCapacity(QueueState queue, scoped in EnqueueCommand command)
     {
         if (queue.Settings.MaxJobs is not { } maxJobs || queue.Unfinished + command.Count <= maxJobs)
@@ -462,7 +471,7 @@ internal sealed class Enqueues(
         return created > maxJobs ? ResultCode.BatchTooLarge : ResultCode.QueueFull;
     }
 
-    /// <summary>Counts the new jobs. A job whose unique key is already held is not new.</summary>
+    /// <summary>Counts the jobs that the command would create, which excludes those whose unique key is already held.</summary>
     private int CountNew(QueueState queue, scoped in EnqueueCommand command, bool isReadOnly)
     {
         int created = 0;

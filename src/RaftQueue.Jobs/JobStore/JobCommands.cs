@@ -30,7 +30,8 @@ internal sealed class JobCommands(
             else
                 lifecycle.TryCancel(queue, command.Slot, ref job);
         }
-        else if (job.State != JobState.Blocked) // Retrying its dependency may already have revived it.
+        // A blocked job needs no retry: retrying its dependency may already have revived it.
+        else if (job.State != JobState.Blocked)
         {
             if (!job.State.IsFinished())
                 return ResultCode.WrongState;
@@ -47,7 +48,8 @@ internal sealed class JobCommands(
     }
 
     /// <summary>
-    /// A job that was cancelled with its dependency is now cancelled on request, so it does not return with that dependency.
+    /// Marks a job that was cancelled along with its dependency as explicitly cancelled, so that retrying the dependency no
+    /// longer revives it.
     /// </summary>
     private void ConfirmCancellation(long slot, ref JobRecord job)
     {
@@ -76,7 +78,7 @@ internal sealed class JobCommands(
             byte[] key = rare.UniqueKey.ToArray();
             if (current.FindHolder(queue, key) != 0)
                 return ResultCode.UniqueConflict;
-            // Settling a previous holder of the key may have evicted this job.
+            // `FindHolder` applies overdue timers to the key's previous holder, which may have evicted this job.
             if (!_jobs.TryLoad(slot, sequence, out job))
                 return ResultCode.JobNotFound;
             _keys.RemoveFormerHolder(queue.Page.Value, key, slot);
@@ -172,13 +174,17 @@ internal sealed class JobCommands(
         job.Priority = (byte)priority;
         job.RunAt = runAt;
         if (job.LastEnd == LeaseEnd.Expiry)
-            job.Time = runAt; // A late release then returns the job for that time.
+            // If the worker whose lease expired still releases the job, the job is then due at the new time.
+            job.Time = runAt;
         if (!job.Has(JobFlags.Started))
             states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);
         states.Wait(queue, slot, ref job, retry: false);
     }
 
-    /// <summary>A ready job moves to the end of its new priority, and any other job keeps its position. Saves the job.</summary>
+    /// <summary>
+    /// Sets the priority and saves the job. A ready job moves behind the ready jobs of its new priority; any other job keeps its
+    /// position.
+    /// </summary>
     private void ChangePriority(QueueState queue, long slot, ref JobRecord job, int priority)
     {
         if (job.State == JobState.Ready && job.Priority != priority)

@@ -5,7 +5,9 @@ namespace RaftQueue.Jobs;
 /// <summary>The rules that dead letters and moved jobs share: both are copies of a job in another queue.</summary>
 internal static class JobCopies
 {
-    /// <summary>A copy has a new id, so a job that is part of a workflow cannot be copied.</summary>
+    /// <summary>
+    /// Returns whether the job has neither dependencies nor dependents. A copy has a new id, so it would lose those links.
+    /// </summary>
     public static bool CanCopy(ShardState state, in JobRecord job) =>
         state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
 

@@ -17,7 +17,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// <summary>The maximum number of jobs that an indexed search examines. It runs in a single step.</summary>
     private const int MaxIndexedJobs = 8_192;
 
-    /// <summary>A step ends after this many pages had to be read from disk.</summary>
+    /// <summary>
+    /// The number of disk reads after which a search step ends, so that a search does not delay the apply loop for long.
+    /// </summary>
     private const int PagesPerStep = 64;
 
     /// <summary>
@@ -116,8 +118,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
 
     /// <summary>
-    /// Estimates whether <see cref="ScanIndexes"/> can visit all candidates within its limit. Also returns true if estimating is
-    /// slow.
+    /// Estimates whether the search has few enough candidates for <see cref="ScanIndexes"/>, which avoids a scan of all job
+    /// records. Also returns true if the estimate itself used up the step's disk reads.
     /// </summary>
     private bool CanUseIndexes(scoped in Search search, QueueState? queue)
     {
@@ -139,7 +141,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return count <= MaxIndexedJobs;
     }
 
-    /// <summary>Stops early if <see cref="IsOverBudget"/> becomes true, in which case the output must be discarded.</summary>
+    /// <summary>
+    /// Examines the candidates in the key index, the group, or the queues' trees and lists. Stops early if
+    /// <see cref="IsOverBudget"/> becomes true, in which case the output must be discarded.
+    /// </summary>
     private void ScanIndexes(scoped ref Search search, QueueState? queue)
     {
         if (_isKeyKnown)
@@ -212,7 +217,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             _ => filter.AllowsState(JobState.Ready),
         };
 
-    /// <summary>All ready jobs are counted under the stage for released jobs.</summary>
+    /// <summary>
+    /// Estimates the number of jobs in a stage. Ready jobs span several stages but have one counter, so all of them are
+    /// attributed to <c>OperationStage.Returned</c>.
+    /// </summary>
     private static long CountOf(QueueState queue, OperationStage stage) =>
         stage switch
         {
@@ -226,7 +234,6 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             _ => 0,
         };
 
-    /// <summary>The criteria and output of a search.</summary>
     private ref struct Search
     {
         public JobFilter Filter;
@@ -234,10 +241,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         public ListedJob Before;
         public PooledBuffer Into;
 
-        /// <summary>The store's cold read count when the search started.</summary>
+        /// <summary>The page store's count of disk reads when this search step started.</summary>
         public long ColdReads;
 
-        /// <summary>The number of jobs examined so far.</summary>
         public int Examined;
     }
 }

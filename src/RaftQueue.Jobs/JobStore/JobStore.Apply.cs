@@ -15,7 +15,10 @@ public sealed partial class JobStore
     private LogIndex? _replayOf;
     private bool _isLocal;
     private bool _wasGranted; // An earlier copy of this keyed lease request received jobs.
-    private bool _isWithheld; // The result is not rendered.
+
+    // The result is omitted from the response, because it is a replay that no local client awaits or that exceeds the entry's
+    // size cap.
+    private bool _isWithheld;
 
     /// <summary>
     /// Applies a complete entry, including its header, which must have the next index. Malformed and unknown commands have the
@@ -44,7 +47,7 @@ public sealed partial class JobStore
             if (frame.Type < CommandFrame.FirstJobType)
                 continue;
             ApplyCommand(frame);
-            _lifecycle.TrimAfterFinish(); // A job may have died as soon as it was enqueued.
+            _lifecycle.TrimAfterFinish(); // Needed after any command, because even an enqueue can finish a job immediately.
             FireDue();
         }
 
@@ -88,8 +91,8 @@ public sealed partial class JobStore
                 or CommandType.Checkpoint
                 or CommandType.ScheduleTimes
                 or CommandType.Delivered;
-        // A lease request may wait longer than the window of request numbers covers, so its origin revokes a duplicate grant
-        // instead.
+        // Duplicates are detected by request number, except for lease requests, which may wait for longer than those numbers are
+        // remembered. The node that proposed a lease request revokes a duplicate grant instead.
         bool numbered = !isInternal && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         bool local = !frame.Origin.IsNone && frame.RequestNumber != 0 && frame.Origin == _entry.Output.Local;
         _queues.TrimSettings();
@@ -122,10 +125,13 @@ public sealed partial class JobStore
     }
 
     /// <summary>
-    /// A node resends a lease request after a leader change. Once the leases of the first copy have ended, their idempotency key
-    /// expires, and another copy would lease jobs that no worker receives. The node cannot revoke keyed leases, because a client
-    /// may fetch them with the key, so the request number prevents them for as long as the window covers it.
+    /// Executes a lease request, and prevents a resent copy of one with an idempotency key from leasing more jobs.
     /// </summary>
+    /// <remarks>
+    /// A node resends lease requests after a leader change. The key expires when the first copy's leases end, so a later copy
+    /// would lease jobs that no worker receives. The node cannot revoke those leases, because a client may still fetch them with
+    /// the key. The copy is therefore rejected by its request number, for as long as that number is remembered.
+    /// </remarks>
     private ResultCode ExecuteLease(in CommandFrame frame)
     {
         bool isTracked =
@@ -205,7 +211,10 @@ public sealed partial class JobStore
         return code;
     }
 
-    /// <summary>Repeats the result of a message that has a receipt. The message's idempotency key may have expired.</summary>
+    /// <summary>
+    /// If this message from another shard has already been applied, replays the result stored in its receipt and returns true.
+    /// This works even after the message's idempotency key has expired.
+    /// </summary>
     private bool TryReplayMessage(in CommandEnvelope envelope)
     {
         if (!_state.Receipts.TryFind(envelope, out LogIndex index, out byte[] result))
@@ -274,7 +283,10 @@ public sealed partial class JobStore
 
     private bool HasCapacityForKey => _idempotency.Count < Settings.MaxIdempotencyKeys || CanEvictOldestKey;
 
-    /// <summary>Whether the oldest key is old enough to be evicted.</summary>
+    /// <summary>
+    /// Whether the oldest idempotency key has been stored for at least <c>JobLimits.MinIdempotencyMs</c>, so that a full table
+    /// may evict it.
+    /// </summary>
     private bool CanEvictOldestKey =>
         _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 

@@ -4,7 +4,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Fires timers.</summary>
 public sealed partial class JobStore
 {
     /// <summary>
@@ -22,7 +21,10 @@ public sealed partial class JobStore
         }
     }
 
-    /// <summary>Each case removes its own timer, through the same code as if another event had come first.</summary>
+    /// <summary>
+    /// Handles a due timer. Each handler removes the timer itself, using the same code as when a command makes the timer
+    /// obsolete.
+    /// </summary>
     private void Fire(TimerKind kind, in TreeEntry timer)
     {
         switch (kind)

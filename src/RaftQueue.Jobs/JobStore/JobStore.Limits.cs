@@ -12,7 +12,8 @@ public sealed partial class JobStore
         _queues.Find(queueName) is { } queue && PermitReservations.MayHaveNominee(queue);
 
     /// <summary>
-    /// Returns whether a lease command is needed at this time (Unix ms) to record that a worker is still waiting for such a job.
+    /// Returns whether a lease command must be proposed at <paramref name="nowMs"/> (Unix ms) to renew the permit claims of a job
+    /// that needs several permits. The claims lapse unless a worker keeps requesting jobs.
     /// </summary>
     public bool IsReservationRenewalDue(ReadOnlySpan<byte> queueName, long nowMs) =>
         _queues.Find(queueName) is { } queue

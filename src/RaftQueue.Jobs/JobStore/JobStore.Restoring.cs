@@ -11,16 +11,19 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public sealed partial class JobStore
 {
-    /// <summary>More entries than a cluster writes in a century.</summary>
+    /// <summary>How far a restore advances the log index: more entries than a cluster writes in a century.</summary>
     private const long IndexGap = 1L << 40;
 
-    /// <summary>More versions than a job can ever have.</summary>
+    /// <summary>How far a restore advances job versions: more versions than a job can ever have.</summary>
     private const long VersionGap = 1L << 32;
 
-    /// <summary>More jobs, and more leases, than a shard can create in a millisecond.</summary>
+    /// <summary>
+    /// How far a restore advances job sequences and fencing tokens per millisecond since the backup: more than a shard can issue
+    /// in that time.
+    /// </summary>
     private const ulong NumbersPerMs = 1_000;
 
-    /// <summary>The maximum assumed clock skew between the two clusters.</summary>
+    /// <summary>The maximum assumed clock skew between the original cluster and the restored one.</summary>
     private const long MaxClockSkewMs = 60_000;
 
     /// <summary>
@@ -62,9 +65,10 @@ public sealed partial class JobStore
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         ExpireAllLeases();
-        // No node has a checkpoint with the new membership until this one is taken.
+        // Start a checkpoint now, because no node has one that contains the restored cluster's membership.
         _entry.Output.CheckpointStarted = true;
-        // The subscriptions that the holds wait for may be pending in the backup, and could not be delivered until now.
+        // Keep retaining job outcomes for other shards: their subscriptions may be pending in the backup and could not be
+        // delivered until now.
         _state.Dependencies.RenewHolds(_entry.Now + JobLimits.DependencyHoldMs);
     }
 

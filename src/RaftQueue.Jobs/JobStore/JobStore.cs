@@ -13,7 +13,8 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public sealed partial class JobStore : IDisposable
 {
-    private const int MaxCountedAhead = 4_096; // About 20 pages.
+    // The maximum number of scheduled jobs that CanLease counts, which fill about 20 pages.
+    private const int MaxCountedAhead = 4_096;
 
     private readonly ShardState _state;
     private readonly EntryContext _entry;
@@ -118,7 +119,6 @@ public sealed partial class JobStore : IDisposable
     /// <summary>The number of job records, including those that only remain to hold a unique key.</summary>
     public long JobCount => _jobs.Count;
 
-    /// <summary>The number of stored idempotency keys.</summary>
     public long IdempotencyKeyCount => _idempotency.Count;
 
     /// <summary>Creates an empty state in a new page store.</summary>
@@ -146,7 +146,8 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Returns whether an unverified root page claims to be this shard's job state right after the given entry.
+    /// Returns whether a root page belongs to this shard and has the given applied index and state hash. The page need not have
+    /// been validated.
     /// </summary>
     public static bool IsStateAt(ReadOnlySpan<byte> rootPage, ShardId shard, LogIndex index, ulong stateHash) =>
         RootPage.IsStateAt(rootPage, shard, index, stateHash);

@@ -8,7 +8,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Applies lease requests.</summary>
 internal sealed class LeaseRequests(
     ShardState state,
     StateChanges states,
@@ -22,10 +21,10 @@ internal sealed class LeaseRequests(
     /// <summary>If the rendered grants exceed this size, buffer space for all of them is reserved in one step.</summary>
     private const int ReserveThresholdBytes = 256 * 1024;
 
-    /// <summary>The allowance for a rendered job's numeric fields and queue name.</summary>
+    /// <summary>The estimated size of an encoded job's numeric fields and queue name, used to size the response buffer.</summary>
     private const int JobOverheadBytes = 512;
 
-    private long _leasedBytes; // Leased by the current entry.
+    private long _leasedBytes; // The total size of the jobs leased by the current entry.
 
     /// <summary>The leases that the current command was granted.</summary>
     public List<LeaseReference> Granted { get; } = [];
@@ -148,7 +147,10 @@ internal sealed class LeaseRequests(
     /// <summary>Returns whether the job expired without being leased, and its timer has not fired yet.</summary>
     private bool IsExpired(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
 
-    /// <summary>Ends an expired or claimed job. Returns false if the request has used up its budget for such work.</summary>
+    /// <summary>
+    /// Instead of leasing the job, expires it or applies the running bulk operation that has claimed it. Returns false if the
+    /// request has used up its budget for such work.
+    /// </summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
         if (budget.Promotions == 0)
@@ -162,7 +164,10 @@ internal sealed class LeaseRequests(
         return true;
     }
 
-    /// <summary>Promotes due jobs that the entry's timers did not reach, in due order and within the request's budget.</summary>
+    /// <summary>
+    /// Makes due jobs ready if the entry's timer budget ran out before reaching them, in order of due time and within the
+    /// request's budget.
+    /// </summary>
     private void CatchUp(QueueState queue, scoped ref LeaseBudget budget)
     {
         while (budget.Promotions > 0)
@@ -178,9 +183,9 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// Charges a job to the request's budget. The first job always fits, and a job that does not fit ends the request. The entry
-    /// also has a budget, because its results are in memory together. A request that gets nothing for that reason waits for the
-    /// next entry.
+    /// Charges a job to the byte budgets of the request and of the log entry, and returns false, ending the request, if it does
+    /// not fit. A request's first job may exceed the request's budget. The entry has a budget because all its results are in
+    /// memory together; a request that gets nothing for that reason waits for the next entry.
     /// </summary>
     private bool TryCharge(in JobRecord job, scoped ref LeaseBudget budget)
     {
@@ -254,7 +259,6 @@ internal sealed class LeaseRequests(
         return Granted.Count > 0;
     }
 
-    /// <summary>The remaining budget of a lease request.</summary>
     private struct LeaseBudget
     {
         public int Jobs;

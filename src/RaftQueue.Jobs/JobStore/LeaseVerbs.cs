@@ -7,7 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Applies the operations on lease tokens. Repeating the operation that ended a lease succeeds; any other reports a lost lease.
+/// Applies the operations that take a lease token, such as ack, nack and extend. After a lease has ended, repeating the operation
+/// that ended it succeeds, and any other operation reports a lost lease.
 /// </summary>
 internal sealed class LeaseVerbs(
     ShardState state,
@@ -23,8 +24,10 @@ internal sealed class LeaseVerbs(
     private delegate void TokenVerb<TItem>(scoped in TItem item, in MessagePackWriter writer)
         where TItem : ITokenItem<TItem>, allows ref struct;
 
-    /// <param name="type">An ack, nack, extend, release, revoke or reschedule.</param>
-    /// <param name="body">A <see cref="TokenCommand"/>.</param>
+    /// <summary>
+    /// Applies an ack, nack, extend, release, revoke or reschedule to every item of the <see cref="TokenCommand"/> in
+    /// <paramref name="body"/>.
+    /// </summary>
     public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body) =>
         type switch
         {
@@ -192,9 +195,9 @@ internal sealed class LeaseVerbs(
     }
 
     /// <summary>
-    /// Returns true if the operation <paramref name="end"/> may end the lease, which must be active, or expired without further
-    /// consequences. Always writes the result row. If it returns true and there are follow-ups, the caller must append their
-    /// results.
+    /// Returns true if the operation <paramref name="end"/> may end the lease, which must be active or, if expired, still
+    /// accepted by <see cref="IsValidCall"/>. Writes the item's result row in either case. If it returns true and there are
+    /// follow-ups, the caller must append their results.
     /// </summary>
     private bool TryEnd(
         LeaseReference lease,
@@ -258,9 +261,9 @@ internal sealed class LeaseVerbs(
     }
 
     /// <summary>
-    /// A call after the lease expired is valid until the job is leased again or its work has changed. If the job has died in the
-    /// meantime, only an ack is valid. A late extend also needs a free slot in the queue's <c>concurrency</c>, permits from the
-    /// job's limits, and time left for the attempt.
+    /// Returns whether the token may be used for this operation. The token of an expired lease remains valid until the job is
+    /// leased again, retried or given a new payload. If the job has died in the meantime, only an ack is valid. A late extend
+    /// also needs a free slot in the queue's <c>concurrency</c>, permits from the job's limits, and time left for the attempt.
     /// </summary>
     private bool IsValidCall(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
     {

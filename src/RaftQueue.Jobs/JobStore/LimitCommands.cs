@@ -4,10 +4,12 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>Sets and reads named limits.</summary>
 internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
 {
-    /// <summary>The result contains whether the limit is new, and its view. It is empty for a deletion.</summary>
+    /// <summary>
+    /// Sets or deletes a named limit. The result holds whether the limit is new and its <see cref="LimitView"/>, or is empty for
+    /// a deletion.
+    /// </summary>
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
         if (!PutLimitCommand.TryRead(body, out PutLimitCommand command))

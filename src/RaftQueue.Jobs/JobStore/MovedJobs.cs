@@ -14,8 +14,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     : JobStorePart(state)
 {
     /// <summary>
-    /// Returns false if the job is already in the destination queue, or has dependencies or dependents, which a move would
-    /// disconnect.
+    /// Moves a job to queue <paramref name="to"/>. Returns false if the job is already in that queue or on its way to another, if
+    /// it has dependencies or dependents, if the shard count is not known yet, or if the queue cannot be created.
     /// </summary>
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
@@ -54,8 +54,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     }
 
     /// <summary>
-    /// The result is a reference to the new job. The command is rejected until its predecessor has arrived, and the sender
-    /// retries both.
+    /// Creates a job that another shard has moved here, and returns a reference to it as the result. To preserve their order, the
+    /// command is rejected until the previous moved job from that shard has arrived; the sender retries both.
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
@@ -98,8 +98,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     }
 
     /// <summary>
-    /// A job that is not due yet keeps its due time, so that a move never makes it run early. The head of a group that is waiting
-    /// for a retry is due immediately, because its copy would otherwise be ordered after the rest of the group.
+    /// Writes the command that copies a job to the target queue. The copy keeps its due time, with two exceptions that are due
+    /// immediately: a dead job, and a job that holds a group slot, which its group would otherwise overtake.
     /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {

@@ -4,16 +4,20 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The first phase of an operation: collects the matching jobs in its <see cref="JobSelection"/>. The scan follows the trees and
-/// lists of the operation's queues, and only those of the filter's states, so other queues and states cost nothing.
+/// The first phase of a bulk operation, which collects the matching jobs in its <see cref="JobSelection"/>. It visits only the
+/// operation's queues and the filter's states, so other jobs cost nothing.
 /// </summary>
 internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : JobStorePart(state)
 {
-    /// <summary>Points for a job that is rejected by its rare fields. Any other rejected job costs one.</summary>
+    /// <summary>
+    /// The cost, in points of the operation's work budget, of rejecting a job after reading its details. A job that is rejected
+    /// by its record alone costs one point.
+    /// </summary>
     private const int InspectionPoints = 4;
 
     /// <summary>
-    /// Points for adding a job to the selection. The insert is random, so it costs almost as much as processing.
+    /// The cost, in points of the operation's work budget, of adding a job to the selection. The insert touches a random page, so
+    /// it costs almost as much as processing the job.
     /// </summary>
     private const int SelectionPoints = 12;
 

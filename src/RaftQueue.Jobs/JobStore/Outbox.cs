@@ -19,8 +19,8 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
     /// <summary>
-    /// Returns the messages in the order of their creation, so that every round repeats an unconfirmed message before it sends
-    /// newer ones, which evict <see cref="Receipts"/>. Must be enumerated before the next entry is applied.
+    /// Returns the undelivered messages, oldest first. An unconfirmed message is thus resent before newer ones can evict its
+    /// entry from the receiver's <see cref="Receipts"/>. Must be enumerated before the next entry is applied.
     /// </summary>
     public IEnumerable<ShardMessage> Messages()
     {
@@ -48,7 +48,7 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         return ResultCode.Ok;
     }
 
-    /// <summary>Records the new job in the moved one, if the moved job is still retained.</summary>
+    /// <summary>Stores a reference to the copy in the original of a moved job, if the original is still retained.</summary>
     private void RecordMove(byte[] content, scoped in JobReference target)
     {
         var reader = new MessagePackReader(content);
@@ -57,7 +57,7 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         moved.CompleteDelivery(sent.Origin.Id.Slot, sent.Origin.Id.Sequence, target);
     }
 
-    /// <summary>Records the outcome in the dead job, unless that job has been deleted.</summary>
+    /// <summary>Records in a dead job that its dead letter has been delivered, unless that job has been deleted.</summary>
     private void RecordDeadLetter(byte[] content, scoped in JobReference target)
     {
         DeadLetterCommand.ReadRoute(content, out _, out JobId origin);
@@ -68,15 +68,16 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     }
 
     /// <summary>
-    /// Messages are sent concurrently, and any of them can be lost or overtaken. To keep their order, each moved job names the
-    /// undelivered one before it, whose number <paramref name="lastMoves"/> tracks for each target shard.
+    /// Builds the message stored in <paramref name="slot"/>. Messages are sent concurrently and can be lost or reordered, so each
+    /// moved job names the previous undelivered move to the same shard. <paramref name="lastMoves"/> tracks that message's number
+    /// for each shard.
     /// </summary>
     private ShardMessage MessageOf(long slot, ulong[] lastMoves)
     {
         (ulong number, ShardId to, CommandType type, byte[] content) = _state.Messages.Read(slot);
         if (type == CommandType.DeadLetter)
         {
-            // A job can die before the number of shards is known.
+            // The target shard is computed only now, because the job may have died before the number of shards was known.
             DeadLetterCommand.ReadRoute(content, out ReadOnlySpan<byte> queue, out _);
             to = _state.ShardOf(queue);
         }

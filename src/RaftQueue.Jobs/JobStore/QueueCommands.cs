@@ -80,9 +80,8 @@ internal sealed class QueueCommands(
     }
 
     /// <summary>Replaces a queue's settings.</summary>
-    /// <param name="queue">The queue to change.</param>
     /// <param name="map">The new settings as a valid encoded map, or empty for none.</param>
-    /// <param name="newLimits">Their <c>defaults.limits</c>.</param>
+    /// <param name="newLimits">The <c>defaults.limits</c> value of the new settings.</param>
     private void PutSettings(QueueState queue, ReadOnlySpan<byte> map, ReadOnlySpan<byte> newLimits)
     {
         RateLimit? rateBefore = queue.Settings.Rate;

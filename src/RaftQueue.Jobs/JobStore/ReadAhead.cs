@@ -14,7 +14,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
 {
-    private const int MaxTokens = 1_024; // Per entry.
+    private const int MaxTokens = 1_024; // The maximum number of lease tokens per entry whose jobs are prefetched.
 
     private readonly TreeEntry[] _upcoming = new TreeEntry[PageStore.MaxPrefetchedPages];
     private readonly List<PageNumber> _batch = []; // The pages to prefetch next.
@@ -229,7 +229,6 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         }
         else
         {
-            // Adjacent jobs in a list usually share a page, so following the links rarely blocks.
             for (long slot = operation.Cursor; slot != 0 && count < depth; slot = _jobs.Load(slot).Next)
                 _upcoming[count++] = new TreeEntry(0, 0, slot);
         }

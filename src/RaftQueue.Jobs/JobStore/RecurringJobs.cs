@@ -15,7 +15,7 @@ namespace RaftQueue.Jobs;
 internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
 {
     /// <summary>
-    /// Whether any schedule is running out of known times, so that the leader must add more
+    /// Whether any schedule is running out of precomputed run times, so that the leader must add more
     /// (<see cref="CommandType.ScheduleTimes"/>).
     /// </summary>
     public bool AwaitsTimes => _schedules.NeedingTimes.Count > 0;
@@ -53,7 +53,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     }
 
     /// <summary>
-    /// Returns the schedules that are running out of known times. Must be enumerated before the next entry is applied.
+    /// Returns the schedules that are running out of precomputed run times. Must be enumerated before the next entry is applied.
     /// </summary>
     public IEnumerable<ScheduleTiming> AwaitingTimes()
     {
@@ -72,7 +72,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         if (created)
             slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
-        // Applications often put their schedules at every startup, which must not postpone the unchanged ones.
+        // Applications often register their schedules again at every startup, which must not postpone the next run of an
+        // unchanged schedule.
         if (created || !SpecOf(schedule).HasSameTiming(command.Spec))
             _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
         _schedules.SetSpec(ref schedule, command.EncodedSpec);
@@ -145,7 +146,10 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         return ResultCode.Ok;
     }
 
-    /// <summary>Fires the earliest known time, which is now due.</summary>
+    /// <summary>
+    /// Removes a schedule's earliest run time, which is now due, and enqueues its job, unless the schedule is paused or its
+    /// missed-run or overlap policy skips this run.
+    /// </summary>
     public void Fire(long slot)
     {
         ScheduleRecord schedule = _schedules.Load(slot);

@@ -220,7 +220,6 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         return oldest;
     }
 
-    /// <summary>Writes a changed job as the command's result.</summary>
     public void WriteJobResult(long slot) =>
         WriteJob(new MessagePackWriter(_entry.Reply), slot, _jobs.Load(slot), JobParts.All, JobLimits.MaxInlineBytes);
 

@@ -12,7 +12,8 @@ namespace RaftQueue.Jobs;
 internal sealed class JobGroups(ShardState state, StateChanges states) : JobStorePart(state)
 {
     /// <summary>
-    /// The maximum number of jobs, held back by busy groups or exhausted limits, that a request skips when it pulls jobs ahead.
+    /// The maximum number of jobs, held back by busy groups or exhausted limits, that a lease request skips when it looks for
+    /// jobs to lease before their due time.
     /// </summary>
     private const int MaxSkippedWhenPullingAhead = 100;
 
@@ -24,7 +25,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public long GroupOf(in JobRecord job) => GroupNumber(_jobs.Rare(job).Group);
 
     /// <summary>
-    /// Acquires a group slot for a due job. Returns false if the job had to be blocked, in which case it has been saved.
+    /// Acquires a group slot for a due job, if it needs one. If none is available, blocks the job, saves it and returns false.
     /// </summary>
     public bool TryEnterGroup(QueueState queue, long slot, ref JobRecord job)
     {

@@ -28,7 +28,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <param name="leaseKey">The slot of the lease request's idempotency key, or 0 if there is none.</param>
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
-        // must happen before the job leaves its wait list, which evaluates the next job
+        // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.
         _states.Limited.AcquirePermits(job, starts: true);
         _states.Leave(queue, slot, ref job);
         _states.DisarmExpiry(slot, ref job);
@@ -85,7 +85,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Saves the run data that <see cref="EndAttempt"/> loaded and modified, in the district to which the job is moving.
+    /// Saves the run data that <see cref="EndAttempt"/> loaded and modified. <paramref name="district"/> selects the group of
+    /// pages in which it is stored (see <c>ShardState.DistrictOf</c>).
     /// </summary>
     public void SaveRun(ref JobRecord job, int district = 0) => job.Run = _jobs.Run.Save(job.Run, district);
 
@@ -119,7 +120,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
                     : rare.KeepMs ?? _state.Settings.DefaultKeepMs
             );
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
-        // A dead job outlives the jobs that share its page, and would otherwise keep that page allocated on its own.
+        // A dead job is retained much longer than its neighbors, so move its data to avoid keeping an otherwise empty page
+        // allocated.
         if (state == JobState.Dead)
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
         job.State = state;
@@ -261,7 +263,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void Evict(QueueState queue, long slot, ref JobRecord job)
     {
         if (job.State == JobState.Leased)
-            EndLease(job); // the job's queue has been deleted
+            EndLease(job); // A leased job is evicted only if its queue has been deleted.
         if (!_state.Dependencies.IsEmpty)
             Unlink(slot, job);
         _states.Leave(queue, slot, ref job);
@@ -276,7 +278,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Set(JobFlags.Ghost);
         queue.Record.HeldKeys++;
         StateChanges.StopAwaiting(ref job);
-        // the job was deleted, and its remaining record must not look like a waiting job
+        // Only the record remains, to hold the unique key, and it must not look like a waiting job.
         if (!job.State.IsFinished())
             job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);

@@ -5,20 +5,23 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Schedules ready jobs that have named limits. A job starts when each of its limits has a free permit; a job that is held back
-/// stays ready while other jobs overtake it. Jobs with the same set of limits share a wait list and keep their relative order.
-/// When a limit has capacity again, one of the wait lists that it holds in a queue is opened. That list is tried first and then
-/// opens the next one.
+/// Schedules ready jobs that have named limits. A job starts when each of its limits has a free permit; until then it stays ready
+/// while other jobs overtake it.
 /// </summary>
+/// <remarks>
+/// Jobs with the same set of limits share a wait list and keep their relative order. A wait list is either open, so that lease
+/// requests try it, or held by an exhausted limit. When that limit has capacity again, one of its held lists is opened, and
+/// trying that list opens the next.
+/// </remarks>
 internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 {
-    // Layout of a sort key: 4 bits of priority (highest first), 1 bit that is clear for returned jobs, and 51 bits of the job's
-    // turn or, for a returned job, its sequence.
+    // Layout of a sort key: 4 bits of priority (highest first), 1 bit that is clear for jobs that a worker has released, and 51
+    // bits for the order in which the job became ready (its turn) or, for a released job, its sequence.
     private const int TurnBits = 51;
 
     private const int MaxHeldBy = 10;
 
-    /// <summary>A read examines no more than this many limits of a queue's jobs.</summary>
+    /// <summary>The maximum number of limits that a query examines for one queue, which bounds its cost.</summary>
     private const int MaxLimitsExamined = 100;
 
     private readonly LimitUses _uses = state.LimitUses;
@@ -167,7 +170,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public long? OldestRunAt(QueueState queue)
     {
         long? oldest = null;
-        // Turns are comparable within one priority, and separately for jobs that were released.
+        // The oldest job is found by checking the first job of each priority, once for released jobs and once for the others,
+        // because sort keys reflect age only within those ranges.
         for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
@@ -319,8 +323,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// After an open wait list has been tried, opens the next list held by each of its limits, either now or when that limit has
-    /// capacity.
+    /// After an open wait list has been tried, opens the next list that is held by each of the job's limits. If a limit has no
+    /// free permit, the list is opened once it has one.
     /// </summary>
     private void OpenSuccessors(QueueState queue, in JobRecord job)
     {

@@ -3,19 +3,23 @@ using RaftQueue.Jobs.State;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>
-/// Keeps a job that needs several permits from being starved by later jobs that need fewer. A lease request nominates the first
-/// such job of its queue, which then claims all of its limits or none, so the claims of one shard cannot deadlock (for several
-/// shards, see <see cref="LimitUses"/>). A claim withholds nothing until a later job that needs fewer permits takes the last
-/// permit of one of these limits. From then on each of them reserves a permit for the nominee, which is leased as soon as it has
-/// them all. Claims lapse unless lease requests renew them.
-/// </summary>
+/// <summary>Keeps a job that needs permits from several limits from being starved by later jobs that need fewer.</summary>
+/// <remarks>
+/// A lease request picks the first such job of its queue as the nominee. The nominee claims all of its limits or none, so the
+/// claims of one shard cannot deadlock (for several shards, see <see cref="LimitUses"/>). A claim has no effect until the nominee
+/// is overtaken, that is, until a later job that needs fewer permits takes the last permit of one of these limits. Each limit
+/// then reserves a permit for the nominee, which is leased as soon as it has them all. Claims lapse unless lease requests renew
+/// them.
+/// </remarks>
 internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 {
     private const long ClaimMs = 3_000;
     private const long RenewAfterMs = 1_000;
 
-    /// <summary>Nothing is reserved while one of the job's rates stays exhausted for longer than this.</summary>
+    /// <summary>
+    /// No permits are reserved for a job if one of its rate limits will stay exhausted for longer than this, because they would
+    /// sit unused in the meantime.
+    /// </summary>
     private const long MaxRateWaitMs = 5_000;
 
     /// <summary>A lease request examines at most this many wait lists to find a nominee.</summary>
@@ -24,12 +28,15 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// The limits on which the current lease request has ended a reservation. Their timers reopen held wait lists only after the
-    /// request, which may need those lists itself.
+    /// The limits on which the current lease request has released a reserved permit. The request reopens their wait lists itself,
+    /// because the timers that normally do so fire only after it.
     /// </summary>
     public List<byte[]> Released { get; } = [];
 
-    /// <summary>A cheap test: false if no ready job of the queue names several limits.</summary>
+    /// <summary>
+    /// Returns whether the queue may have a ready job that needs permits from several limits. The check is cheap and may return
+    /// false positives.
+    /// </summary>
     public static bool MayHaveNominee(QueueState queue) =>
         queue.HasLimits ? queue.Count(JobState.Ready) > 0 : queue.Record.ReadyLimited > 0 && queue.Limited.AnyWithSeveralLimits;
 
@@ -38,7 +45,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         MayHaveNominee(queue) && now >= queue.Limited.NominatedAt + RenewAfterMs && FindNominee(queue) != 0;
 
     /// <summary>
-    /// Nominates a job when a worker requests jobs from a queue for which <see cref="MayHaveNominee"/> is true.
+    /// Chooses the queue's first ready job that needs several permits and claims its limits, unless an earlier job has claimed
+    /// one of them. Called for a lease request if <see cref="MayHaveNominee"/> is true.
     /// </summary>
     public void Nominate(QueueState queue)
     {
@@ -62,7 +70,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         Claim(slot, job, _entry.Now + ClaimMs);
     }
 
-    /// <summary>The slot of the queue's nominee if it has been overtaken; otherwise 0.</summary>
+    /// <summary>
+    /// Returns the slot of the job for which the queue is reserving permits because a later job overtook it, or 0 if there is
+    /// none.
+    /// </summary>
     public static long OvertakenJob(QueueState queue) =>
         NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
 
@@ -93,7 +104,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
             Withdraw(queue, job);
     }
 
-    /// <summary>Ends the nomination, if any. Must precede a change of the queue's limits.</summary>
+    /// <summary>
+    /// Releases the claims of the queue's nominated job, if any. Must be called before the queue's limits change.
+    /// </summary>
     public void Withdraw(QueueState queue)
     {
         if (NomineeOf(queue) is not 0 and long slot)

@@ -5,16 +5,16 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Enforces a queue's <c>defaults.limits</c>. Jobs do not store these names: every leased job of the queue holds one permit of
-/// each limit that the setting currently names. An exhausted limit holds the whole queue, from the lease request that finds it
-/// exhausted until it offers a permit.
+/// each limit that the setting currently names. When a lease request finds one of the limits exhausted, the whole queue is put on
+/// hold until that limit has a free permit.
 /// </summary>
 internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
 {
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// Returns how many lease requests are worth proposing. A queue that is not held yet needs one request to discover that its
-    /// limit is exhausted.
+    /// Estimates how many jobs the queue's limits allow to start. Returns at least 1 unless the queue is on hold, because only a
+    /// lease request can put it on hold.
     /// </summary>
     public long ExpectedPermits(QueueState queue)
     {
@@ -50,7 +50,8 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// The setting has changed from <paramref name="before"/>: the leased jobs release and take permits accordingly.
+    /// Moves the permits of the queue's leased jobs from the limits in <paramref name="before"/> to those that
+    /// <c>defaults.limits</c> now names.
     /// </summary>
     public void Change(QueueState queue, ReadOnlySpan<byte> before)
     {

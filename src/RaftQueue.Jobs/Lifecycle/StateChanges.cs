@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class StateChanges : JobStorePart
 {
-    private JobState? _previousState; // the previous state of the job being changed; null for a new job
+    private JobState? _previousState; // The previous state of the job being changed, or null for a new job.
 
     public StateChanges(ShardState state)
         : base(state)
@@ -81,7 +81,7 @@ internal sealed class StateChanges : JobStorePart
         PublishTransition(queue, slot, job, job.State);
     }
 
-    /// <summary>Publishes the removal of a job that has already left its state.</summary>
+    /// <summary>Publishes the event for a job's removal. <see cref="Leave"/> must have been called first.</summary>
     public void PublishRemoval(QueueState queue, long slot, in JobRecord job)
     {
         if (job.State.IsFinished())
@@ -153,7 +153,7 @@ internal sealed class StateChanges : JobStorePart
     {
         Leave(queue, slot, ref job);
         StopAwaiting(ref job);
-        // the job is due from now, so it does not count as the longest-waiting one
+        // The job is due only from now, so that time spent blocked does not count as time in the ready state.
         job.RunAt = Math.Max(job.RunAt, _entry.Now);
         job.Version++;
         Wait(queue, slot, ref job, retry: false);
@@ -178,8 +178,8 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>
-    /// Gives a group slot to a blocked job. The job that freed the slot may have left its state without having entered a new one
-    /// yet.
+    /// Gives a group slot to a blocked job and makes it ready. This can happen in the middle of another job's transition, whose
+    /// previous state is therefore preserved.
     /// </summary>
     public void AdmitToGroup(QueueState queue, long group, long slot, ref JobRecord job)
     {

@@ -11,7 +11,7 @@ public sealed class JobDefaults
 {
     public static JobDefaults None { get; } = new();
 
-    /// <summary>See <see cref="JobContent"/>.</summary>
+    /// <summary>The default job content, such as tags and headers, in the encoding of <see cref="JobContent"/>.</summary>
     public byte[] Content { get; private set; } = [];
 
     public byte[] ContentType { get; private set; } = [];
@@ -36,7 +36,10 @@ public sealed class JobDefaults
 
     public byte[] Group { get; private set; } = [];
 
-    /// <summary>See <see cref="Commands.LimitNames"/>. Not copied to jobs: these limits apply at lease time.</summary>
+    /// <summary>
+    /// The named limits that every job of the queue needs, in the encoding of <see cref="Commands.LimitNames"/>. They apply at
+    /// lease time and are not copied to jobs.
+    /// </summary>
     public byte[] Limits { get; private set; } = [];
 
     public static bool TryRead(ref MessagePackReader reader, out JobDefaults defaults)

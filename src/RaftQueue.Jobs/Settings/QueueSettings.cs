@@ -13,8 +13,8 @@ public sealed class QueueSettings
     /// <summary>The maximum length of a JSON pointer, in bytes.</summary>
     public const int MaxPointerBytes = 1024;
 
-    private const int FixedOverheadBytes = 416; // includes the defaults and four array headers
-    private const int PointerOverheadBytes = 40; // array header, reference and padding
+    private const int FixedOverheadBytes = 416; // The size of this object, its defaults and four array headers.
+    private const int PointerOverheadBytes = 40; // The overhead per JSON pointer: array header, reference and padding.
 
     private bool _waitsWhenFull;
 

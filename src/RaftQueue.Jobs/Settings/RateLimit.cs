@@ -74,7 +74,7 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
 
     private long RefillPerMs => Permits + (Permits / 4);
 
-    /// <summary>Returns the debt that remains after <paramref name="elapsedMs"/>.</summary>
+    /// <summary>Returns the token bucket's debt after it has refilled for <paramref name="elapsedMs"/>.</summary>
     public long DebtAfter(long debt, long elapsedMs) => elapsedMs > debt / RefillPerMs ? 0 : debt - (elapsedMs * RefillPerMs);
 
     /// <summary>Returns how many jobs may start immediately.</summary>

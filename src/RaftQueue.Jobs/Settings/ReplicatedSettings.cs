@@ -45,8 +45,8 @@ public sealed record ReplicatedSettings
     public long HorizonMs { get; init; } = 1L << 32;
 
     /// <summary>
-    /// The number of state pages per district (a slice of the horizon with its own pages). This ratio keeps the share of partly
-    /// filled pages small.
+    /// The number of state pages per district, a set of pages for jobs with similar due times (see <c>DueTimeClustering</c>).
+    /// This ratio keeps the share of partly filled pages small.
     /// </summary>
     public long PagesPerDistrict { get; init; } = 32;
 
@@ -59,7 +59,7 @@ public sealed record ReplicatedSettings
     /// <summary>The number of shards in the cluster, which never changes. It is 0 until the first leader sets it.</summary>
     public int Shards { get; init; }
 
-    /// <summary>The number of settings.</summary>
+    /// <summary>The length of the array that <see cref="ToArray"/> returns.</summary>
     internal const int Count = 15;
 
     /// <summary>
@@ -84,7 +84,6 @@ public sealed record ReplicatedSettings
             Shards,
         ];
 
-    /// <summary>The inverse of <see cref="ToArray"/>.</summary>
     internal static ReplicatedSettings FromArray(ReadOnlySpan<long> values) =>
         new()
         {

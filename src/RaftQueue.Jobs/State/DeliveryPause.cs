@@ -10,13 +10,18 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct DeliveryPause
 {
-    /// <summary>Exchanges are rejected before this cluster time, Unix ms.</summary>
+    /// <summary>
+    /// The end of the pause, as cluster time in Unix ms. Until then, messages from other shards and delivery confirmations are
+    /// rejected.
+    /// </summary>
     public long UntilMs;
 
     /// <summary>Identifies the backup that requested the pause.</summary>
     public ulong Holder;
 
-    /// <summary>Index of the last entry that applied an exchange; 0 if there was none.</summary>
+    /// <summary>
+    /// The index of the last log entry that received a message or confirmed a delivery, or 0 if there was none.
+    /// </summary>
     public long LastExchangeIndex;
 
     /// <summary>
@@ -33,7 +38,10 @@ internal struct DeliveryPause
         return ResultCode.Ok;
     }
 
-    /// <summary>Records an exchange in the entry at <paramref name="index"/>. Returns false if delivery is paused.</summary>
+    /// <summary>
+    /// Records that the entry at <paramref name="index"/> receives a message or confirms a delivery. Returns false if delivery is
+    /// paused.
+    /// </summary>
     public bool TryExchange(long index, long nowMs)
     {
         if (nowMs < UntilMs)

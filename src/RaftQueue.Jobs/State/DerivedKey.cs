@@ -42,7 +42,6 @@ internal sealed class DerivedKey : IDisposable
         return _key.Length <= JobLimits.MaxKeyBytes ? _key.WrittenSpan : Digest();
     }
 
-    /// <summary>Shrinks buffers that have grown for long values.</summary>
     public void Trim()
     {
         _key.Clear(RetainedBytes);
@@ -127,7 +126,9 @@ internal sealed class DerivedKey : IDisposable
         return true;
     }
 
-    /// <summary>Appends the value at the reader's position, token by token.</summary>
+    /// <summary>
+    /// Appends the JSON value at the reader's position in canonical form: without whitespace, and with uniform string escapes.
+    /// </summary>
     private bool AppendValue(scoped ref Utf8JsonReader reader)
     {
         int depth = 0;

@@ -40,7 +40,6 @@ internal sealed class EntryContext : IDisposable
     /// <summary>Returns the due time for a delay or an absolute time. A time in the past is clamped to now.</summary>
     public long DueTime(long? delayMs, long? runAtMs) => runAtMs is { } runAt ? Math.Max(runAt, Now) : Now + (delayMs ?? 0);
 
-    /// <summary>Mixes an outcome into the state hash.</summary>
     public void MixOutcome(ulong value) => Outcome = SplitMix64.Mix(Outcome ^ value);
 
     /// <summary>Wakes the requests that are waiting for jobs of the queue.</summary>

@@ -83,7 +83,8 @@ internal sealed class IdempotencyKeys
     public void TrimBuffers() => _result.Trim();
 
     /// <summary>
-    /// Reserves the slot for the next key. If no key is stored, the slot must be released within the same entry.
+    /// Reserves the slot for the next key, so that leases can refer to it before the key is stored. If no key is stored, the slot
+    /// must be released within the same entry.
     /// </summary>
     public long Reserve() => _reserved = _slab.Allocate();
 

@@ -9,7 +9,7 @@ internal struct IdempotencyRecord
 {
     public const int RecordSize = 58;
 
-    /// <summary>See <see cref="Commands.CommandEnvelope.ScopedKey"/>.</summary>
+    /// <summary>The hash that identifies the idempotency key (see <see cref="Commands.CommandEnvelope.ScopedKey"/>).</summary>
     public UInt128 Key;
 
     /// <summary>The hash of the request body.</summary>

@@ -5,7 +5,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>Unconfirmed messages to other shards. Each has a timer that never fires, which orders them by number.</summary>
+/// <summary>
+/// Stores the messages to other shards until their delivery is confirmed. Each has an entry in the timer tree that never fires
+/// and serves only to list the messages in order.
+/// </summary>
 internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());

@@ -8,9 +8,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The results of the last <see cref="JobLimits.ReceiptsPerShard"/> messages from each other shard. Unlike idempotency keys,
-/// receipts do not expire with time. A sender has fewer unconfirmed messages in flight than that, so a message that it repeats
-/// after an outage of any length is still recognized.
+/// Deduplicates messages between shards by storing the results of the last <see cref="JobLimits.ReceiptsPerShard"/> messages from
+/// each sender. Unlike idempotency keys, receipts do not expire with time. A sender has fewer unconfirmed messages in flight than
+/// that, so a message that it repeats after an outage of any length is still recognized.
 /// </summary>
 internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 {
@@ -34,7 +34,7 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return new CommandEnvelope { ScopedKey = key, BodyHash = key };
     }
 
-    /// <summary>Finds the entry at which the message took effect, and its encoded result.</summary>
+    /// <summary>Returns whether the message has already been applied, and if so, its log index and encoded result.</summary>
     public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
     {
         (index, result) = (default, []);
@@ -87,7 +87,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         _slab.Free(oldest.Value);
     }
 
-    /// <summary>Returns false for an envelope that <see cref="KeyOf"/> did not create.</summary>
+    /// <summary>
+    /// Converts a message's envelope to its lookup key. Returns false for an envelope that <see cref="KeyOf"/> did not create.
+    /// </summary>
     private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
     {
         key = default;

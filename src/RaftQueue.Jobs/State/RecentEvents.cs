@@ -10,11 +10,14 @@ namespace RaftQueue.Jobs.State;
 /// <param name="since">The index up to which no events are available.</param>
 internal sealed class RecentEvents(LogIndex since)
 {
-    /// <summary>Covers a few seconds under heavy load, which is longer than a watcher needs to reconnect.</summary>
+    /// <summary>
+    /// The maximum number of buffered events. It covers a few seconds under heavy load, which is longer than a watcher needs to
+    /// reconnect.
+    /// </summary>
     public const int Capacity = 32_768;
 
     private JobEvent[] _ring = new JobEvent[256]; // the length is a power of two, so that indexing needs no division
-    private long _first; // like _end, counts events since startup
+    private long _first; // _first and _end delimit the buffered events, which are numbered from process startup.
     private long _end;
 
     /// <summary>All events after this position are available.</summary>

@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Tracks which request numbers have been applied, in order to deduplicate retried commands. For each of the 64 most recent
-/// origins it stores the highest number and a bitmap of the 65,536 numbers up to it; lower numbers count as applied. A new origin
-/// evicts the one that has been idle longest.
+/// Tracks which request numbers have been applied, in order to deduplicate retried commands. An origin is the node process that
+/// proposed a command. For each of the 64 most recent origins, this class stores the highest number and a bitmap of the 65,536
+/// numbers up to it; lower numbers count as applied. A new origin evicts the one that has been idle longest.
 /// </summary>
 internal sealed class RequestWindows(PageStore pages, PageNumber table)
 {
@@ -45,7 +45,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     }
 
     /// <summary>
-    /// Whether the number is not below the origin's window, so that <see cref="IsApplied"/> is exact and it can be marked.
+    /// Returns whether the request number is recent enough to be tracked. Older numbers cannot be marked, and
+    /// <see cref="IsApplied"/> always returns true for them.
     /// </summary>
     public bool Covers(Incarnation origin, ulong number)
     {

@@ -48,7 +48,8 @@ internal struct RootPage
     public long VersionsBefore;
 
     /// <summary>
-    /// Derived from the first entry, which contains the members' random incarnations. It is 0 before that entry.
+    /// The seed for hashing keys and names, which keeps clients from predicting collisions. It is derived from the first log
+    /// entry, which contains random member ids, and is 0 before that entry.
     /// </summary>
     public ulong HashSeed;
 

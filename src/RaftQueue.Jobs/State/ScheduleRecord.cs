@@ -9,8 +9,8 @@ namespace RaftQueue.Jobs.State;
 internal struct ScheduleRecord
 {
     /// <summary>
-    /// Taken from the job sequence whenever the schedule's timing is set. It distinguishes the current fire times from earlier
-    /// ones under the same name.
+    /// The version of the schedule's timing, taken from the job sequence whenever the timing is set. Fire times that were
+    /// computed for another version are ignored.
     /// </summary>
     public ulong Number;
 
@@ -32,7 +32,7 @@ internal struct ScheduleRecord
     public ResultCode Error;
     public bool Paused;
 
-    /// <summary>The number of known fire times.</summary>
+    /// <summary>The number of precomputed fire times in <see cref="Times"/>.</summary>
     public byte Count;
     public byte NameLength;
     public NextTimes Times;

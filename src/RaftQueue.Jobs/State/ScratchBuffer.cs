@@ -15,7 +15,6 @@ internal sealed class ScratchBuffer
         return _bytes.AsSpan(0, length);
     }
 
-    /// <summary>Shrinks the array if it has grown large.</summary>
     public void Trim()
     {
         if (_bytes.Length > RetainedBytes)

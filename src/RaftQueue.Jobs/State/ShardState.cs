@@ -98,7 +98,8 @@ internal sealed class ShardState
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
     /// <summary>
-    /// Returns the district for jobs that are due at <paramref name="runAt"/> (see <see cref="DueTimeClustering"/>).
+    /// Returns the district (the set of pages) in which to store jobs that are due at <paramref name="runAt"/>. See
+    /// <see cref="DueTimeClustering"/>.
     /// </summary>
     public int DistrictOf(long runAt) => DueTimeClustering.Of(runAt, Entry.Now, Pages.AllocatedPages, Settings);
 

@@ -62,7 +62,8 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
         Invariant.That(index.Remove(HashOf(queue, key), slot), "the holder of a unique key is in the index");
 
     /// <summary>
-    /// Records that the job has the key but does not hold it, until <see cref="RemoveFormerHolder"/> is called.
+    /// Indexes a job that has this unique key but does not hold it, so that a search by key still finds the job.
+    /// <see cref="RemoveFormerHolder"/> undoes this.
     /// </summary>
     public void AddFormerHolder(uint queue, ReadOnlySpan<byte> key, long slot)
     {

@@ -11,7 +11,6 @@ internal static class BlobClasses
     private static readonly CellPage[] Layouts = CreateLayouts();
     private static readonly byte[] ClassByStep = CreateClassMap();
 
-    /// <summary>The number of size classes.</summary>
     public static int Count => Layouts.Length;
 
     /// <summary>

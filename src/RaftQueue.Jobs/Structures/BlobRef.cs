@@ -3,7 +3,6 @@ namespace RaftQueue.Jobs.Structures;
 /// <summary>The location and length of a blob in a <see cref="BlobStore"/>. The value 0 references no blob.</summary>
 public readonly record struct BlobRef(ulong Value)
 {
-    /// <summary>A reference to no blob.</summary>
     public static BlobRef None => default;
 
     public bool IsNone => Value == 0;

@@ -4,13 +4,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Structures;
 
-// Each district has its own free lists (pages with free cells), one per size class. The lists of district 0 are stored in the
-// class page. Those of other districts are stored in pages that are allocated on first use and freed with the last blob. After
-// the lists of district 0, the class page counts the pages and the free cells of each class (8 bytes each). If too many cells are
-// free, a district uses the pages of other districts.
+// A district is a set of pages for blobs that are used together. Each has its own free lists (pages with free cells), one per
+// size class. The lists of district 0 are stored in the class page, followed by the number of pages and of free cells in each
+// class (8 bytes each). The lists of other districts are stored in pages that are allocated on first use and freed with the last
+// blob. If too many cells are free, a district uses the pages of other districts.
 public sealed partial class BlobStore
 {
-    /// <summary>The highest district.</summary>
+    /// <summary>The highest district number. Blobs with the same district number are stored in the same pages.</summary>
     public const int MaxDistrict = 2_048;
 
     private const int ClassBits = 8; // the low bits of a page's tag; the district is stored above them
@@ -83,8 +83,8 @@ public sealed partial class BlobStore
         new(_pages, new PageNumber(page), (within * DistrictBytes) + (sizeClass * sizeof(uint)), sizeof(uint));
 
     /// <summary>
-    /// Returns whether more than a third of a class's cells are free. If districts kept that space to themselves, a state whose
-    /// jobs are mostly removed or rescheduled before they are due would grow without bound.
+    /// Returns whether more than a third of a size class's cells are free, in which case districts share their free cells.
+    /// Without sharing, the state would grow without bound if most jobs are removed or rescheduled before they are due.
     /// </summary>
     private bool IsSparse(uint classes, int sizeClass)
     {
@@ -95,8 +95,8 @@ public sealed partial class BlobStore
     }
 
     /// <summary>
-    /// Returns a page with free cells from the nearest preceding district, approximately and with few reads, or 0 if no district
-    /// has one.
+    /// Returns a page with free cells from another district, or 0 if none has one. It prefers closely preceding districts, but
+    /// searches in an order that needs few page reads.
     /// </summary>
     private uint FindFreePageNearby(uint classes, int district, int sizeClass)
     {

@@ -28,13 +28,12 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     private const int ClassesField = 8; // the page with each class's free list and counts; 0 while the store is empty
     private const int DistrictsField = 16;
 
-    private const int ChainHeader = 4; // holds the number of the next page
+    private const int ChainHeader = 4; // The size of the next-page number at the start of each page in a chain.
     private const int ChainBytes = PageStore.PageSize - ChainHeader;
 
     private readonly PageStore _pages = pages;
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
 
-    /// <summary>The number of blobs.</summary>
     public long Count => _header.GetInt64(CountField);
 
     /// <summary>Stores a copy of <paramref name="data"/>, which may be empty and must not exceed 16 MiB.</summary>
@@ -165,7 +164,10 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
         UpdateClassCounts(classes, sizeClass, pages: -1, -layout.Cells);
     }
 
-    /// <summary>Writes the last page first, so that each page's successor is known and the page is written only once.</summary>
+    /// <summary>
+    /// Stores a large blob in a chain of pages. The last page is written first, so that each page's successor is known and the
+    /// page is written only once.
+    /// </summary>
     private BlobRef WriteChain(ReadOnlySpan<byte> data)
     {
         uint next = 0;

@@ -31,10 +31,8 @@ internal readonly struct CellPage
         _firstCell = (ushort)FirstCell(cells);
     }
 
-    /// <summary>The number of cells per page.</summary>
     public int Cells => _cells;
 
-    /// <summary>The size of a cell in bytes.</summary>
     public int CellSize => _cellSize;
 
     public int OffsetOf(int cell) => _firstCell + cell * _cellSize;

@@ -22,7 +22,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     /// <summary>The size of the header in bytes. An all-zero header is an empty index.</summary>
     public const int HeaderSize = 20;
 
-    /// <summary>The largest value.</summary>
+    /// <summary>The largest value that the index can store.</summary>
     public const long MaxValue = (1L << 48) - 1;
 
     private const int CountField = 0;
@@ -32,7 +32,6 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly PagedArray _buckets = new(pages, headerPage, headerOffset + BucketsField);
 
-    /// <summary>The number of entries.</summary>
     public long Count => _header.GetInt64(CountField);
 
     /// <summary>Adds an entry. Duplicates are allowed.</summary>

@@ -26,18 +26,19 @@ internal readonly struct HashShape
         Expanded = buckets < 2 ? 0 : buckets & (groups - 1);
     }
 
-    /// <summary>The total number of buckets.</summary>
     public uint Buckets { get; }
 
-    /// <summary>The next group to grow. Groups below it have one bucket more than <see cref="GroupSize"/>.</summary>
+    /// <summary>
+    /// The index of the next bucket group to grow. Groups below it have one bucket more than <see cref="GroupSize"/>.
+    /// </summary>
     public uint Expanded { get; }
 
     /// <summary>The number of buckets in a group that has not grown in this round.</summary>
     public int GroupSize { get; }
 
     /// <summary>
-    /// The entry count above which the next group grows. A round starts when the groups that have not grown are 80% full, and
-    /// ends when they are 95% full.
+    /// The entry count above which the index adds a bucket. The threshold rises during a round of growth: the first group grows
+    /// when it is 80% full, and the last when it is about 95% full.
     /// </summary>
     public long ExpandAbove => (long)GroupSize * BucketPage.Capacity * ((80L << _groupBits) + 15L * Expanded) / 100;
 

@@ -26,14 +26,14 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     private const int MaxMoved = 128;
     private const int MaxCopied = PageStore.MaxPrefetchedPages;
 
-    // a smaller step for a backlog: when a state has just become large, all entries are in the small tree
+    // The merge step while the small tree has a backlog, as when the state has just become large. It is smaller, to limit the
+    // cost of one insertion.
     private const int MaxMovedWhenBacklogged = 8;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset);
     private readonly OrderedTree _merged = new(pages, headerPage, headerOffset + OrderedTree.HeaderSize);
 
-    /// <summary>The number of entries.</summary>
     public long Count => _recent.Count + _merged.Count;
 
     /// <summary>Adds an entry that is not in the set.</summary>
@@ -82,7 +82,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public int CopyThrough(long time, Span<TreeEntry> into)
     {
         into = into[..Math.Min(into.Length, MaxCopied)];
-        // on the stack, because every queue has two of these trees and a buffer for each would waste memory
+        // The buffer is on the stack, because every queue has two of these trees and a buffer for each would waste memory.
         Span<TreeEntry> merging = stackalloc TreeEntry[MaxCopied];
         ReadOnlySpan<TreeEntry> recent = merging[.._recent.CopyThrough(time, merging[..into.Length])];
         int merged = _merged.CopyThrough(time, into);

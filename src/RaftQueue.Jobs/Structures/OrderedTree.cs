@@ -24,7 +24,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     private const int FirstField = 12;
     private const int HeightField = 16;
 
-    // All but one inner node per level have at least 77 children, so 12 levels would need more pages than there are page numbers.
+    // This height cannot be exceeded: all but one inner node per level have at least 77 children, so 12 levels would need more
+    // pages than there are page numbers.
     private const int MaxHeight = 12;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
@@ -35,7 +36,6 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         public int Index;
     }
 
-    /// <summary>The number of entries.</summary>
     public long Count => _header.GetInt64(CountField);
 
     private PageStore Pages => _header.Pages;
@@ -81,7 +81,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             int added = entries.Length > 1 ? InsertRun(entries) : 0;
             if (added == 0)
             {
-                // A single insertion splits or rebalances a full leaf.
+                // Fall back to a single insertion, which can split or rebalance a full leaf.
                 Invariant.That(Insert(entries[0]), "an entry is inserted only once");
                 added = 1;
             }
@@ -166,8 +166,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Moves entries of one leaf, from <paramref name="from"/> up to but excluding <paramref name="end"/>, to
-    /// <paramref name="into"/> as far as they fit, and returns their number.
+    /// Removes the entries in the range from <paramref name="from"/> (inclusive) to <paramref name="end"/> (exclusive), copies
+    /// them to <paramref name="into"/> and returns their number. Stops at the end of one leaf or when <paramref name="into"/> is
+    /// full.
     /// </summary>
     public int TakeRun(in TreeEntry from, in TreeEntry end, Span<TreeEntry> into)
     {

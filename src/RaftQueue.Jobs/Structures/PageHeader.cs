@@ -52,7 +52,6 @@ internal readonly struct PageHeader
         Write(page).SetInt64(field, value);
     }
 
-    /// <summary>Adds to a field and returns its new value.</summary>
     public long AddToInt64(int field, long delta)
     {
         using PageHandle page = Pin(PageIntent.Write);

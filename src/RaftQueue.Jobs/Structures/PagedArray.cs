@@ -33,7 +33,6 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         public uint Page;
     }
 
-    /// <summary>The number of elements.</summary>
     public uint Length => _header.GetUInt32(LengthField);
 
     /// <summary>Returns the element, or 0 if the index is out of range.</summary>
@@ -46,7 +45,6 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         return index < Length ? Load(chunk).Values![index & (Fanout - 1)] : 0;
     }
 
-    /// <summary>Sets an existing element.</summary>
     public void Set(uint index, uint value)
     {
         ref Chunk chunk = ref Load(index >> FanoutBits);
@@ -67,7 +65,6 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         return length;
     }
 
-    /// <summary>Removes the last element.</summary>
     public void Pop()
     {
         (uint root, uint length, int height) = ReadHeader();

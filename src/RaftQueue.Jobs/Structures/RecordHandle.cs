@@ -28,7 +28,6 @@ public ref struct RecordHandle
         get => _page.Bytes.Slice(_offset, _length);
     }
 
-    /// <summary>Unpins the record's page.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Dispose() => _page.Dispose();
 }

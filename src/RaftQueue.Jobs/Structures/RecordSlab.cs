@@ -19,10 +19,8 @@ public sealed class RecordSlab
     /// <summary>The size of the header in bytes. An all-zero header is an empty slab.</summary>
     public const int HeaderSize = 32;
 
-    /// <summary>The minimum record size in bytes.</summary>
     public const int MinRecordSize = 8;
 
-    /// <summary>The maximum record size in bytes.</summary>
     public const int MaxRecordSize = 1024;
 
     private const int CountField = 0;
@@ -55,10 +53,8 @@ public sealed class RecordSlab
         _cellBits = BitOperations.Log2((uint)_layout.Cells - 1) + 1;
     }
 
-    /// <summary>The size of a record in bytes.</summary>
     public int RecordSize => _layout.CellSize;
 
-    /// <summary>The number of allocated records.</summary>
     public long Count => _header.GetInt64(CountField);
 
     /// <summary>No slot above this value is allocated. It decreases only when the slab becomes empty.</summary>
@@ -140,7 +136,6 @@ public sealed class RecordSlab
         return false;
     }
 
-    /// <summary>Pins an allocated record in memory.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RecordHandle Pin(long slot, PageIntent intent)
     {
@@ -171,7 +166,7 @@ public sealed class RecordSlab
     /// </summary>
     public PageNumber PageOf(long slot) => new(PageOf(slot, out _));
 
-    /// <summary>Returns the first slot of the next page.</summary>
+    /// <summary>Returns the first slot of the page after the one that holds <paramref name="slot"/>.</summary>
     public long EndOfPage(long slot) => ((((slot - 1) >> _cellBits) + 1) << _cellBits) + 1;
 
     /// <summary>

@@ -6,13 +6,10 @@ namespace RaftQueue.Jobs.Structures;
 /// <param name="Value">Usually a slot, from 0 to 2^48 - 1.</param>
 public readonly record struct TreeEntry(long Time, long Sequence, long Value)
 {
-    /// <summary>The largest time.</summary>
     public const long MaxTime = (1L << 48) - 1;
 
-    /// <summary>The largest sequence.</summary>
     public const long MaxSequence = (1L << 56) - 1;
 
-    /// <summary>The largest value.</summary>
     public const long MaxValue = (1L << 48) - 1;
 
     public bool IsBefore(in TreeEntry other) => TreeKey.From(this).IsLessThan(TreeKey.From(other));

@@ -46,7 +46,10 @@ internal readonly ref struct TreeNode
 
     public bool IsFull => Count == Capacity;
 
-    /// <summary>A node with fewer entries is underfull, unless it is the rightmost node of its level.</summary>
+    /// <summary>
+    /// The minimum number of entries in a node, below which it is merged or rebalanced with a sibling. The rightmost node of a
+    /// level may have fewer.
+    /// </summary>
     public int Minimum => Capacity * 7 / 16;
 
     /// <summary>Two siblings are merged if they have at most this many entries in total.</summary>
@@ -182,7 +185,8 @@ internal readonly ref struct TreeNode
 
     private int Offset(int index) => HeaderBytes + index * _stride;
 
-    // This is the only access without bounds checks; the entry count is validated against the page size instead.
+    // Returns a reference to the first entry for the binary search, which skips bounds checks. The entry count is therefore
+    // validated against the page size here.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ref byte Entries(out int count)
     {

@@ -1,9 +1,7 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>How an attempt ended.</summary>
 public enum AttemptOutcome : byte
 {
-    /// <summary>The attempt is still running.</summary>
     Running = 0,
     Succeeded = 1,
     Failed = 2,

@@ -5,15 +5,15 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public enum BulkAction : byte
 {
-    /// <summary>Applies to unfinished jobs.</summary>
+    /// <summary>Cancels unfinished jobs.</summary>
     Cancel = 1,
 
-    /// <summary>Applies to dead and cancelled jobs.</summary>
+    /// <summary>Restarts dead and cancelled jobs.</summary>
     Retry = 2,
 
-    /// <summary>Applies to finished jobs.</summary>
+    /// <summary>Deletes finished jobs.</summary>
     Delete = 3,
 
-    /// <summary>Applies to waiting and dead jobs.</summary>
+    /// <summary>Moves waiting and dead jobs to another queue.</summary>
     Move = 4,
 }

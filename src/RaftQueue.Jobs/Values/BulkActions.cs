@@ -1,9 +1,7 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Extension methods for <see cref="BulkAction"/>.</summary>
 public static class BulkActions
 {
-    /// <summary>Returns whether the action applies to jobs in this state.</summary>
     public static bool AppliesTo(this BulkAction action, JobState state) =>
         action switch
         {

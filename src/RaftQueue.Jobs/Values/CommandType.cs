@@ -39,7 +39,9 @@ public enum CommandType : ushort
     /// </summary>
     Await = 38,
 
-    /// <summary>The leader of another shard reports the status of a job that jobs of this shard depend on.</summary>
+    /// <summary>
+    /// Reports the status of another shard's job on which jobs of this shard depend. It is sent by that shard's leader.
+    /// </summary>
     DependencyChanged = 39,
     PutSchedule = 40,
     DeleteSchedule = 41,
@@ -60,7 +62,10 @@ public enum CommandType : ushort
     Resume = 51,
     DeleteQueue = 52,
 
-    /// <summary>A job that is about to be enqueued in another shard depends on jobs of this shard.</summary>
+    /// <summary>
+    /// Temporarily retains the outcomes of jobs in this shard, because a job that depends on them is about to be enqueued in
+    /// another shard.
+    /// </summary>
     HoldDependencies = 60,
 
     /// <summary>Pauses or resumes the exchange of messages with other shards while a backup selects its checkpoints.</summary>

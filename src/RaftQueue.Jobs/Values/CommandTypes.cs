@@ -1,6 +1,5 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Classifies command types.</summary>
 public static class CommandTypes
 {
     /// <summary>

@@ -3,7 +3,8 @@ using System.Text;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The token with which a worker finishes, extends or releases a lease. Its text is the job id, a dot and the fence in base32hex.
+/// The token with which a worker finishes, extends or releases a lease. Its text is the job id, a dot and the lease's fencing
+/// token in base32hex.
 /// </summary>
 public readonly record struct LeaseToken(JobId Job, ulong Fence)
 {

@@ -42,7 +42,7 @@ public enum ResultCode : byte
     LimitsFull = 23,
 
     /// <summary>
-    /// A backup has paused the exchange of messages with other shards. Only nodes receive this code; they retry.
+    /// A backup has paused the exchange of messages with other shards. The sending node retries, so clients never see this code.
     /// </summary>
     DeliveryPaused = 30,
 }

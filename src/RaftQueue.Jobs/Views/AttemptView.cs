@@ -13,7 +13,7 @@ public ref struct AttemptView
     public ReadOnlySpan<byte> Worker;
     public long StartedAtMs;
 
-    /// <summary>Null while the attempt is running.</summary>
+    /// <summary>When the attempt ended, in Unix ms, or null while it is running.</summary>
     public long? EndedAtMs;
     public AttemptOutcome Outcome;
     public ReadOnlySpan<byte> Error;

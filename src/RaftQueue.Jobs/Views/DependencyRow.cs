@@ -16,10 +16,10 @@ public ref struct DependencyRow
     /// </summary>
     public JobState? State;
 
-    /// <summary>The dependent is blocked and waits for this dependency.</summary>
+    /// <summary>Whether the dependent job is still blocked on this dependency.</summary>
     public bool IsOpen;
 
-    /// <summary>JSON text; empty if there is none or if <see cref="IsResultOmitted"/>.</summary>
+    /// <summary>The dependency's result as JSON text. Empty if it has none or <see cref="IsResultOmitted"/> is true.</summary>
     public ReadOnlySpan<byte> Result;
 
     /// <summary>The dependency has a result that did not fit into the response.</summary>

@@ -27,7 +27,10 @@ public ref struct JobView
     public long Slot;
     public ReadOnlySpan<byte> Queue;
 
-    /// <summary>See <see cref="JobContent"/>. Lists and maps are omitted unless the view was requested with them.</summary>
+    /// <summary>
+    /// The job's content fields, in the encoding of <see cref="JobContent"/>. Tags and headers are omitted unless they were
+    /// requested.
+    /// </summary>
     public ReadOnlySpan<byte> Content;
     public JobState State;
     public JobReason Reason;
@@ -51,10 +54,10 @@ public ref struct JobView
     public ReadOnlySpan<byte> Payload;
     public ReadOnlySpan<byte> ContentType;
 
-    /// <summary>JSON text.</summary>
+    /// <summary>The result that the worker reported with its ack, as JSON text.</summary>
     public ReadOnlySpan<byte> Result;
 
-    /// <summary>JSON text.</summary>
+    /// <summary>The progress that the worker reported last, as JSON text.</summary>
     public ReadOnlySpan<byte> Progress;
 
     /// <summary>The error of the last failed attempt, until an attempt succeeds.</summary>
@@ -62,7 +65,10 @@ public ref struct JobView
     public bool CancelRequested;
     public int AttemptCount;
 
-    /// <summary>Positioned at the first of <see cref="AttemptCount"/> attempts, oldest first. Read from a copy.</summary>
+    /// <summary>
+    /// A reader positioned at the first of <see cref="AttemptCount"/> attempts, oldest first. Copy it before reading, because
+    /// reading advances it.
+    /// </summary>
     public MessagePackReader Attempts;
 
     /// <summary>Whether the job is leased. The lease fields are set only if it is.</summary>
@@ -85,14 +91,16 @@ public ref struct JobView
     public int DependencyCount;
 
     /// <summary>
-    /// Positioned at the first of <see cref="DependencyCount"/> dependencies (see <see cref="DependencyRow"/>). Read from a copy.
+    /// A reader positioned at the first of <see cref="DependencyCount"/> dependencies (see <see cref="DependencyRow"/>). Copy it
+    /// before reading.
     /// </summary>
     public MessagePackReader Dependencies;
 
     public int DependentCount;
 
     /// <summary>
-    /// Positioned at the first of <see cref="DependentCount"/> dependents, each <c>[ sequence, slot ]</c>. Read from a copy.
+    /// A reader positioned at the first of <see cref="DependentCount"/> dependents, each <c>[ sequence, slot ]</c>. Copy it
+    /// before reading.
     /// </summary>
     public MessagePackReader Dependents;
 

@@ -17,7 +17,7 @@ public ref struct QueueView
     public ReadOnlySpan<byte> Settings;
     public bool Paused;
 
-    /// <summary>Unix ms; null when no job is ready.</summary>
+    /// <summary>When the oldest ready job became due, in Unix ms, or null if no job is ready.</summary>
     public long? OldestReadyAtMs;
     public long EnqueuedTotal;
     public long SucceededTotal;
@@ -27,7 +27,10 @@ public ref struct QueueView
     public long Retrying;
     public int HeldByCount;
 
-    /// <summary>Positioned at the first of <see cref="HeldByCount"/> <see cref="HeldByRow"/>s; read from a copy.</summary>
+    /// <summary>
+    /// A reader positioned at the first of <see cref="HeldByCount"/> <see cref="HeldByRow"/>s, the limits that hold jobs back.
+    /// Copy it before reading.
+    /// </summary>
     public MessagePackReader HeldBy;
     private StateCounts _counts;
 

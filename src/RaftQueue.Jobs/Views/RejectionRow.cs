@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// Why one job caused its batch to be rejected: <c>[ jobIndex, code, holderSequence|nil, holderSlot|nil ]</c>. The holder is nil
-/// if it is an earlier job of the same batch, which has no id.
+/// Why one job caused its batch to be rejected: <c>[ jobIndex, code, holderSequence|nil, holderSlot|nil ]</c>. The holder is the
+/// job that already has the unique key. It is nil if that is an earlier job of the same batch, which has no id.
 /// </summary>
 public readonly record struct RejectionRow(int JobIndex, ResultCode Code, ulong? HolderSequence, long? HolderSlot)
 {

@@ -12,7 +12,7 @@ public ref struct ScheduleView
 
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>Changes whenever the schedule's timing is set again.</summary>
+    /// <summary>The version of the schedule's timing, which changes whenever the timing does.</summary>
     public ulong Number;
     public ScheduleSpec Spec;
     public bool Paused;

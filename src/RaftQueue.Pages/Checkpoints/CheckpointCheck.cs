@@ -59,7 +59,7 @@ public static class CheckpointCheck
         byte[] page = new byte[PageStore.PageSize];
         TableNode? leaf = root.Child(0)?.Child(0);
         bool exists = leaf is not null && !leaf[(int)PageNumber.Root.Value].IsEmpty;
-        // the page is corrupt, which has already been reported
+        // A corrupt root page has already been reported by CheckPages.
         if (exists && PageRun.Read(file, leaf!, (int)PageNumber.Root.Value, page) == 0)
             return;
         if (exists && isRoot(page, superblock.Info))

@@ -19,13 +19,12 @@ public sealed class CheckpointCheckReport
     /// <summary>The problems found, up to <see cref="MaxListed"/>.</summary>
     public IReadOnlyList<CheckpointCorruption> Corruptions => _corruptions;
 
-    /// <summary>The total number of problems found.</summary>
+    /// <summary>The total number of problems found, including those beyond <see cref="MaxListed"/>.</summary>
     public long CorruptionCount { get; private set; }
 
     /// <summary>The number of pages read. A page that both checkpoints share counts twice.</summary>
     public long PagesRead { get; internal set; }
 
-    /// <summary>The size of the file in bytes.</summary>
     public long FileBytes { get; internal set; }
 
     /// <summary>The number of slots that a checkpoint uses, excluding superblocks.</summary>
@@ -34,7 +33,6 @@ public sealed class CheckpointCheckReport
     /// <summary>The number of unused slots.</summary>
     public long FreeSlots { get; internal set; }
 
-    /// <summary>Whether no problem was found.</summary>
     public bool IsClean => CorruptionCount == 0;
 
     internal void Add(CheckpointCorruption corruption)

@@ -4,6 +4,5 @@ namespace RaftQueue.Pages;
 public sealed class CheckpointCorruptedException(string path, CheckpointCorruption corruption)
     : Exception($"'{path}': {corruption}")
 {
-    /// <summary>The kind and location of the corruption.</summary>
     public CheckpointCorruption Corruption { get; } = corruption;
 }

@@ -83,7 +83,8 @@ public sealed partial class CheckpointFile
             WriteSuperblock(superblock, place, erasesOther: true);
             lock (_lock)
             {
-                // The apply loop's current store reads from the previous checkpoints until it is closed.
+                // The apply loop's current store reads from the previous checkpoints until it is closed, so their slots must not
+                // be reused yet.
                 Slots.HoldForStores([.. KeptMaps()]);
                 Agreed = LogIndex.Max(Agreed, info.Index);
                 SetNewest(new CheckpointState(superblock, place, map), root, older: null, committed: null);
@@ -110,8 +111,8 @@ public sealed partial class CheckpointFile
     internal void RecordFetchedSlot(uint slot) => _marker.Add(slot);
 
     /// <summary>
-    /// Records the page count of the checkpoint being fetched, so that after a restart its leftovers count as a state of that
-    /// size. Called from the checkpoint loop or the network.
+    /// Records the page count of the checkpoint being fetched from a peer, so that after a restart the file's size bound allows
+    /// for the pages already fetched. Called from the checkpoint loop or the network.
     /// </summary>
     internal void SetFetchingPages(long pages)
     {
@@ -127,9 +128,9 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Holds the free slots that may contain reusable pages. If there is a valid checkpoint, only the marker reveals an
-    /// interrupted transfer; without a marker, free slots contain at most evicted pages, which are useless. If there is no valid
-    /// checkpoint, any free slot may contain pages of a corrupt one.
+    /// Protects from reuse the free slots that may contain pages that a transfer from a peer could reuse. With a valid
+    /// checkpoint, these are the slots listed in the marker file of an interrupted transfer, if any. Without one, any free slot
+    /// may contain pages of a corrupt checkpoint.
     /// </summary>
     private void HoldLeftovers()
     {
@@ -140,7 +141,10 @@ public sealed partial class CheckpointFile
             Slots.HoldFree(groups);
     }
 
-    /// <summary>Releases the leftovers of a transfer because the space is needed. Returns false if there are none.</summary>
+    /// <summary>
+    /// Frees the slots of pages kept from an interrupted checkpoint transfer, because the space is needed. Returns false if there
+    /// are none.
+    /// </summary>
     private bool ReleaseLeftovers()
     {
         if (!Slots.ReleaseLeftovers())
@@ -155,7 +159,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Discards the leftovers of a transfer, which a newer checkpoint has made obsolete. Runs on the checkpoint loop.
+    /// Discards the pages kept from an interrupted checkpoint transfer, which a newer checkpoint has made obsolete. Runs on the
+    /// checkpoint loop.
     /// </summary>
     private void DiscardLeftovers()
     {
@@ -168,7 +173,7 @@ public sealed partial class CheckpointFile
     /// <summary>
     /// The slot for the next superblock. It never overwrites the only valid superblock, because the write may be torn.
     /// </summary>
-    private int NextSuperblockSlot => Locked(_ => (_newest ?? _salvaged) is { } kept ? 1 - kept.Place : 0);
+    private int NextSuperblockSlot => Locked(_ => (_newest ?? _salvaged) is { } kept ? 1 - kept.SuperblockSlot : 0);
 
     private void WriteSuperblock(Superblock superblock, int place, bool erasesOther)
     {

@@ -9,12 +9,13 @@ public sealed partial class CheckpointFile
     private long _agreed = long.MaxValue;
     private volatile bool _mustAbortWrite;
 
-    // no longer retained, but the store reads through its table until it switches to the new one
+    // A checkpoint that is no longer retained, but from which the page store reads until it switches to the newest checkpoint's
+    // table.
     private CheckpointState? _replaced;
 
     /// <summary>
-    /// The newest checkpoint at or below this index is known to hold the correct state; later ones are unconfirmed. If the state
-    /// is not compared with other nodes, all checkpoints are trusted. Safe to use from any thread.
+    /// The log index through which this node's state is known to match its peers'. Checkpoints after it are unconfirmed. If the
+    /// state is not compared with other nodes, all checkpoints are trusted. Safe to use from any thread.
     /// </summary>
     public LogIndex Agreed
     {
@@ -30,10 +31,10 @@ public sealed partial class CheckpointFile
     {
         while (_newest is { } dropped && dropped.Superblock.Info.Index > index)
         {
-            if (index > LogIndex.Zero && (_older is null || TryReadState(_older.Superblock, _older.Place) is null))
+            if (index > LogIndex.Zero && (_older is null || TryReadState(_older.Superblock, _older.SuperblockSlot) is null))
                 return;
             FallBack();
-            _file.WriteAt((long)dropped.Place * PageStore.PageSize, new byte[PageStore.PageSize]);
+            _file.WriteAt((long)dropped.SuperblockSlot * PageStore.PageSize, new byte[PageStore.PageSize]);
             Slots.SyncFile();
         }
     }

@@ -12,13 +12,15 @@ public sealed partial class CheckpointFile
     private const int SlackExtents = 8;
     private const long MaxReserveSlots = (256 << 20) / PageStore.PageSize;
     private const int RunGrowthPercent = 90;
-    private const int SparseExtents = 4; // a smaller gain does not justify moving pages
+    private const int SparseExtents = 4; // the file is compacted only if that shrinks it by at least this many extents
 
     private readonly Lock _superblocks = new(); // held while a superblock is written; acquired before _lock
     private long _writingSlots;
     private volatile bool _isLowOnSpace;
     private long _growsBelow; // maintenance is needed again when the free slots fall below this number
-    private volatile bool _readFromOlder; // a store has not switched to the newest checkpoint's table yet
+
+    // whether a page store still reads through an earlier checkpoint's table instead of the newest one
+    private volatile bool _readFromOlder;
 
     /// <summary>
     /// The maximum number of slots in the file, excluding slack. It is three times the largest of the retained checkpoints, the
@@ -39,8 +41,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// The size up to which the file grows in order to write contiguous runs. It is far enough below the bound that the bound is
-    /// rarely reached.
+    /// The size, in slots, up to which the file grows merely to allow contiguous writes. It is far enough below
+    /// <see cref="BoundSlots"/> that this bound is rarely reached.
     /// </summary>
     internal long RunGrowthLimit => BoundSlots * RunGrowthPercent / 100;
 
@@ -84,11 +86,12 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// The number of slots kept free in the file, as far as it may grow, because other programs can fill the disk at any time.
+    /// The number of free slots to preallocate in the file, within its size bound, because other programs can fill the disk at
+    /// any time.
     /// </summary>
     private long ReserveSlots => Math.Min(BoundSlots / Copies, MaxReserveSlots);
 
-    /// <summary>Returns an upper bound on the number of table nodes that the changes require.</summary>
+    /// <summary>Returns an upper bound on the number of page table nodes that a checkpoint of this snapshot writes.</summary>
     private static long TableNodesFor(FrozenPages frozen)
     {
         long leaves = Math.Min(frozen.ChangedPages, (frozen.AllocatedPages / TableNode.FanOut) + 1);
@@ -115,12 +118,12 @@ public sealed partial class CheckpointFile
         return end + (SparseExtents * ExtentSlots) <= Slots.Slots ? (uint)end : null;
     }
 
-    /// <summary>The size to which the checkpoint loop may grow the file before it must reclaim space.</summary>
+    /// <summary>The size, in slots, to which the checkpoint loop may grow the file before it must reclaim space.</summary>
     internal long SoftBoundSlots => BoundSlots + (SlackExtents * ExtentSlots);
 
     /// <summary>
-    /// The size to which evictions may grow the file. It exceeds the soft bound, so that the checkpoint loop reclaims space
-    /// before the apply loop has to.
+    /// The size, in slots, to which evictions may grow the file. It exceeds <see cref="SoftBoundSlots"/>, so that the checkpoint
+    /// loop reclaims space before the apply loop has to.
     /// </summary>
     internal long HardBoundSlots => BoundSlots + (2 * SlackExtents * ExtentSlots);
 
@@ -154,7 +157,7 @@ public sealed partial class CheckpointFile
             }
 
             // Erase the superblock durably before any of its checkpoint's slots can be overwritten.
-            _file.WriteAt((long)older.Place * PageStore.PageSize, new byte[PageStore.PageSize]);
+            _file.WriteAt((long)older.SuperblockSlot * PageStore.PageSize, new byte[PageStore.PageSize]);
             Slots.SyncFile();
             lock (_lock)
                 _older = null;
@@ -165,7 +168,9 @@ public sealed partial class CheckpointFile
         return true;
     }
 
-    /// <summary>Records the size of the state being written or installed, which counts toward the bound from now on.</summary>
+    /// <summary>
+    /// Records the page count of the checkpoint being written or installed, so that <see cref="BoundSlots"/> allows for it.
+    /// </summary>
     internal void SetWritingPages(long pages)
     {
         lock (_lock)
@@ -173,7 +178,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Records that the store from which the newest checkpoint was written has switched to its table, or has been closed.
+    /// Records that the page store no longer reads from earlier checkpoints, because it has switched to the newest checkpoint's
+    /// table or has been closed.
     /// </summary>
     internal void StoreSwitchedTable() => _readFromOlder = false;
 

@@ -64,10 +64,8 @@ public sealed partial class CheckpointFile : IDisposable
     /// <summary>The root hash of the older checkpoint, or 0 if there is none.</summary>
     public ulong OlderRootHash => Locked(_ => _older?.Superblock.Root.Hash ?? 0);
 
-    /// <summary>The number of pages in the newest checkpoint.</summary>
     public long Pages => Locked(_ => _newest?.Superblock.Pages ?? 0);
 
-    /// <summary>The size of the file in bytes.</summary>
     public long FileBytes => _file.Length;
 
     /// <summary>
@@ -184,7 +182,10 @@ public sealed partial class CheckpointFile : IDisposable
         return true;
     }
 
-    /// <summary>Grows the file by one extent, unless the reserve is already free.</summary>
+    /// <summary>
+    /// Grows the file by one extent. Returns false if enough slots are already free, the file would exceed its size bound or the
+    /// disk is full.
+    /// </summary>
     private bool TryPreallocateExtent() => Slots.FreeSlots < ReserveSlots && MayPreallocate && Slots.TryGrow(Slots.Slots);
 
     private bool MayPreallocate => Slots.Slots + ExtentSlots <= SoftBoundSlots;
@@ -244,7 +245,7 @@ public sealed partial class CheckpointFile : IDisposable
         lock (_lock)
             Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
         ReleaseReplaced();
-        // After a purge, readers must not keep the large old state alive for long.
+        // After a mass deletion, peers' readers must not keep the large old checkpoint's slots in use for long.
         while (Slots.Slots > SoftBoundSlots && TryReclaimSpace()) { }
 
         // If pages are evicted continuously, released space would soon be allocated again.
@@ -296,7 +297,7 @@ public sealed partial class CheckpointFile : IDisposable
         lock (_superblocks)
         {
             (CheckpointState? newest, CheckpointState? kept) = Locked(_ => (_newest, CheckpointToRetain()));
-            int place = kept is null ? NextSuperblockSlot : 1 - kept.Place;
+            int place = kept is null ? NextSuperblockSlot : 1 - kept.SuperblockSlot;
             var superblock = new Superblock(frozen.Info, _lastSequence + 1, rootEntry, (uint)frozen.AllocatedPages, map.End);
             WriteSuperblock(superblock, place, erasesOther: kept is null && _lastSequence > 0);
             lock (_lock)
@@ -311,7 +312,9 @@ public sealed partial class CheckpointFile : IDisposable
         DiscardLeftovers();
     }
 
-    /// <summary>Installs a checkpoint whose superblock is durable as the newest. The caller must hold the lock.</summary>
+    /// <summary>
+    /// Makes a checkpoint the newest one, after its superblock has become durable. The caller must hold the lock.
+    /// </summary>
     private void SetNewest(CheckpointState state, TableNode table, CheckpointState? older, StoreSlots? committed)
     {
         (_newest, _newestTable, _older) = (state, table, older);
@@ -371,8 +374,8 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>
-    /// Like <see cref="ReadPage"/>, but only if the read does not block on the disk. If this returns false,
-    /// <see cref="ReadPage"/> reports any error. Safe to call from any thread.
+    /// Reads and verifies one page if that is possible without blocking on the disk. Returns false otherwise, or if the page is
+    /// corrupt; the caller then uses <see cref="ReadPage"/>, which reports errors. Safe to call from any thread.
     /// </summary>
     internal bool TryReadPageNow(TableEntry place, Span<byte> destination) =>
         _file.TryReadNow((long)place.Slot * PageStore.PageSize, destination) && PageRun.Matches(place, destination);
@@ -456,7 +459,9 @@ public sealed partial class CheckpointFile : IDisposable
     private void FallBack()
     {
         Superblock? superblock = _older?.Superblock;
-        (CheckpointState State, TableNode Table)? older = superblock is null ? null : TryReadState(superblock, _older!.Place);
+        (CheckpointState State, TableNode Table)? older = superblock is null
+            ? null
+            : TryReadState(superblock, _older!.SuperblockSlot);
         lock (_lock)
         {
             _newest = older?.State;
@@ -473,7 +478,7 @@ public sealed partial class CheckpointFile : IDisposable
     {
         if (_newest is null)
             return;
-        _file.WriteAt((long)_newest.Place * PageStore.PageSize, _newest.Superblock.Encode());
+        _file.WriteAt((long)_newest.SuperblockSlot * PageStore.PageSize, _newest.Superblock.Encode());
         Slots.SyncFile();
     }
 

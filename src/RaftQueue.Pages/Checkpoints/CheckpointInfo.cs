@@ -10,13 +10,13 @@ public sealed record CheckpointInfo
 
     public ShardId Shard { get; init; }
 
-    /// <summary>The last applied entry.</summary>
+    /// <summary>The index of the last applied entry.</summary>
     public LogIndex Index { get; init; }
 
-    /// <summary>The term of that entry.</summary>
+    /// <summary>The term of the last applied entry.</summary>
     public Term Term { get; init; }
 
-    /// <summary>The timestamp of that entry in Unix milliseconds.</summary>
+    /// <summary>The timestamp of the last applied entry in Unix milliseconds.</summary>
     public long TimestampMs { get; init; }
 
     /// <summary>The running hash over entries and results at <see cref="Index"/>.</summary>

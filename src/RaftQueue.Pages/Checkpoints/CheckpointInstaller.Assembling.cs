@@ -58,7 +58,8 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Makes this the file's newest and only checkpoint, because the earlier ones may be what had to be replaced.
+    /// Makes the installed checkpoint the file's only one. The earlier checkpoints are dropped, because they may be corrupt or
+    /// hold the wrong state.
     /// </summary>
     public void Commit()
     {
@@ -128,8 +129,9 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Passes the node that the remote table has at this position to <paramref name="attach"/>. This is the local node if it is
-    /// identical, and otherwise a new node built from its children. Yields once per leaf.
+    /// Builds the local counterpart of the peer's table node at this position and passes it to <paramref name="attach"/>. An
+    /// identical local node is reused; otherwise a new node is built from its children. Yields once per leaf, so that the work
+    /// can be done in steps.
     /// </summary>
     private IEnumerable<bool> Assemble(
         int level,

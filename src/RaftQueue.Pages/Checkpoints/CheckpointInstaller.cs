@@ -23,7 +23,7 @@ public sealed partial class CheckpointInstaller : IDisposable
     private uint _cursor;
     private ulong _rootHash;
     private long _pages;
-    private long _pagesFetched; // fetched pages that belong to the current target
+    private long _pagesFetched; // fetched pages that belong to the checkpoint currently being installed
     private long _bytesFetched;
     private bool _isCompared;
 
@@ -36,8 +36,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Writing until everything is fetched and durable, then Ready. It is Corrupt if the remote table is invalid, in which case
-    /// another target may be set.
+    /// The state of the installation: Writing until everything is fetched and durable, then Ready. It is Corrupt if the peer's
+    /// page table is invalid, in which case <see cref="SetTarget"/> may be called again.
     /// </summary>
     public CheckpointOutcome Outcome { get; private set; } = CheckpointOutcome.Writing;
 
@@ -47,8 +47,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     public InstallProgress Progress => new(_wanted.Count + _requested.Count + _pagesFetched, _pagesFetched, _bytesFetched);
 
     /// <summary>
-    /// Whether <see cref="VerifyNext"/> is still verifying local pages. After that, it scans the leftovers of an earlier
-    /// transfer.
+    /// Whether <see cref="VerifyNext"/> is in its first phase, which verifies local pages. The second phase scans for pages left
+    /// by an interrupted transfer.
     /// </summary>
     public bool IsVerifyingOwn => !_own.IsVerified;
 
@@ -116,8 +116,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Fills <paramref name="into"/> with the next names to request, table nodes first and then pages in order. Each name is
-    /// returned once. Returns their number, which is 0 if everything has been requested or fetched.
+    /// Fills <paramref name="into"/> with the names of the next table nodes and pages to request from the peer: nodes first, then
+    /// pages in order. Each name is returned once. Returns their number, which is 0 if nothing can be requested now.
     /// </summary>
     public int TakeWanted(Span<PageName> into)
     {
@@ -150,8 +150,9 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Accepts a requested page or node, and ignores anything that was not requested. Returns false if the content does not match
-    /// its name, in which case the sender must not be trusted. A failed fsync throws, and the process must stop.
+    /// Accepts a page or table node from the peer, and ignores anything that was not requested. Returns false if the content does
+    /// not match the hash in <paramref name="name"/>, in which case the sender must not be trusted. A failed fsync throws, and
+    /// the process must stop.
     /// </summary>
     public bool Accept(in PageName name, ReadOnlySpan<byte> content)
     {
@@ -180,8 +181,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Runs once, when all differences are first known. It reuses the needed pages that an earlier transfer left, and releases
-    /// the other leftovers. Reads nothing from disk.
+    /// Runs once, when the comparison with the peer's page table first completes. It reuses the needed pages that an interrupted
+    /// transfer left in the file, and releases the others. Reads nothing from disk.
     /// </summary>
     private void OnComparisonComplete()
     {
@@ -214,7 +215,10 @@ public sealed partial class CheckpointInstaller : IDisposable
         return true;
     }
 
-    /// <summary>Expands a needed node if it is known from an earlier target, and requests it otherwise.</summary>
+    /// <summary>
+    /// Compares the children of a peer's table node with the local ones if the node has already been fetched, and otherwise
+    /// queues a request for the node.
+    /// </summary>
     private void Visit(in PageName name, TableNode? own)
     {
         bool known = _nodes.TryGetValue((name.Level, name.Number), out RemoteNode? node) && node.Hash == name.Hash;

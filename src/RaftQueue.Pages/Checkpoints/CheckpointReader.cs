@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Serves the pages of one checkpoint to another node, by name. The checkpoint's slots are not reused until the reader is
-/// disposed or revoked. Only one thread may use an instance at a time.
+/// Serves the pages of one checkpoint to another node, which requests them by <see cref="PageName"/> (position and hash). The
+/// checkpoint's slots are not reused until the reader is disposed or revoked. Only one thread may use an instance at a time.
 /// </summary>
 public sealed class CheckpointReader : IDisposable
 {
@@ -30,7 +30,6 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>The hash of the whole state. Readers with the same root hash serve the same pages.</summary>
     public ulong RootHash => State.Superblock.Root.Hash;
 
-    /// <summary>The number of pages in this checkpoint.</summary>
     public long Pages => State.Superblock.Pages;
 
     /// <summary>The first corrupt page that was found, or null.</summary>
@@ -71,7 +70,7 @@ public sealed class CheckpointReader : IDisposable
         return count;
     }
 
-    /// <summary>Whether this checkpoint has this page.</summary>
+    /// <summary>Returns whether the checkpoint contains a page with this number and hash.</summary>
     public bool Has(in PageName name) => name.Level == 0 && HashAt(name) == name.Hash;
 
     /// <summary>
@@ -88,7 +87,7 @@ public sealed class CheckpointReader : IDisposable
             bool matches = !entry.IsEmpty && content.Length == PageStore.PageSize && PageRun.Matches(entry, content);
             if (_revoked || !matches)
                 return false;
-            // A concurrent read at worst still sees a corrupt page.
+            // Overwriting in place is safe, because a concurrent read at worst still sees a corrupt page.
             _file.Disk.WriteAt((long)entry.Slot * PageStore.PageSize, content);
             return true;
         }
@@ -164,14 +163,17 @@ public sealed class CheckpointReader : IDisposable
     private bool TryReadNode(in PageName name, Span<byte> content)
     {
         TableNode? node = NodeAt(name.Level, name.Number);
-        // A salvaged checkpoint has incomplete nodes, which must not be served.
+        // A checkpoint salvaged from a corrupt file has table nodes with missing entries, which must not be served.
         if (node is null || HashAt(name) != name.Hash || node.Hash() != name.Hash)
             return false;
         RemoteNode.Write(node, content);
         return true;
     }
 
-    /// <summary>Serves the longest prefix of the names that a single read covers, which is at least one name.</summary>
+    /// <summary>
+    /// Reads the first of the requested pages, together with those after it that are adjacent in the file, in one disk read.
+    /// Returns the number of names handled, which is at least one.
+    /// </summary>
     private int ReadRun(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int bytes)
     {
         bytes = 0;
@@ -208,7 +210,10 @@ public sealed class CheckpointReader : IDisposable
 
     private static bool IsHeld(in TableEntry entry, in PageName name) => !entry.IsEmpty && entry.Hash == name.Hash;
 
-    /// <summary>Returns the first page of the next leaf or, if the parent node is missing too, of the next middle node.</summary>
+    /// <summary>
+    /// Skips a missing part of the page table. Returns the first page number of the next leaf or, if the leaf's parent is missing
+    /// too, of the next middle node.
+    /// </summary>
     private uint FirstPageAfterGap(uint page)
     {
         bool isWide = NodeAt(2, page / TableNode.FanOut / TableNode.FanOut) is null;

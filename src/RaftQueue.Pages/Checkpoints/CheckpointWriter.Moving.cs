@@ -10,7 +10,9 @@ public sealed partial class CheckpointWriter
     private uint _highSlots; // data in this slot or above should be moved
     private bool _isMoveFinished;
 
-    /// <summary>Moves the pages of one leaf. Returns true if more may remain.</summary>
+    /// <summary>
+    /// Moves the pages of one page table leaf to lower slots, so that the file can be truncated. Returns true if more may remain.
+    /// </summary>
     private bool MoveSome()
     {
         _leavesToMove ??= PlanMoves();
@@ -24,7 +26,8 @@ public sealed partial class CheckpointWriter
     }
 
     /// <summary>
-    /// Returns the first page number of each leaf to move. The queue is empty unless the file should be truncated.
+    /// Returns the first page number of each page table leaf that uses slots in the part of the file to be truncated. The queue
+    /// is empty if no truncation is needed.
     /// </summary>
     private Queue<uint> PlanMoves()
     {
@@ -63,7 +66,8 @@ public sealed partial class CheckpointWriter
         TableNode leaf = _open[0]!;
         for (int i = leaf.NextUsed(0); i < TableNode.FanOut; i = leaf.NextUsed(i + 1))
         {
-            // A changed page must stay in the slot where the evicting store expects it.
+            // Changed pages are not moved, because the page store may have recorded their slots in order to read them back after
+            // eviction.
             if (leaf[i].Slot < _highSlots || _frozen.Changed.Contains(firstPage + (uint)i))
                 continue;
             if (!_out.TryNext(out uint slot, out Span<byte> block))

@@ -9,12 +9,13 @@ namespace RaftQueue.Pages;
 /// </summary>
 public sealed partial class CheckpointWriter : IDisposable
 {
-    private const int MaxVisited = 16 * 1024; // freed pages write nothing, but still take time
+    // limits the pages visited per RunOnce call, because freed pages take time although they write nothing
+    private const int MaxVisited = 16 * 1024;
     private readonly CheckpointFile _file;
     private readonly FrozenPages _frozen;
     private readonly SlotWriter _out;
     private readonly SlotMap _map;
-    private readonly List<(uint Page, TableEntry Place)> _written = []; // the pages written in this slice
+    private readonly List<(uint Page, TableEntry Place)> _written = []; // the pages written during the current RunOnce call
 
     // the path of nodes being modified, by level
     private readonly TableNode?[] _open = new TableNode?[TableNode.RootLevel + 1];
@@ -139,7 +140,10 @@ public sealed partial class CheckpointWriter : IDisposable
         return true;
     }
 
-    /// <summary>Opens the page's ancestors for modification, and closes the nodes that are complete.</summary>
+    /// <summary>
+    /// Makes writable copies of the page table nodes above a page, after writing the previous page's nodes that are not on this
+    /// path. Returns false if the disk is full.
+    /// </summary>
     private bool TryOpenPath(uint page)
     {
         int leaf = (int)(page >> 8) & 0xFF;
@@ -163,7 +167,8 @@ public sealed partial class CheckpointWriter : IDisposable
     }
 
     /// <summary>
-    /// Writes the open nodes from the leaf up to level <paramref name="highest"/>, and records each in its parent.
+    /// Writes the modified page table nodes from the leaf up to level <paramref name="highest"/>, and records each in its parent.
+    /// Returns false if the disk is full.
     /// </summary>
     private bool TryClose(int highest)
     {
@@ -209,7 +214,10 @@ public sealed partial class CheckpointWriter : IDisposable
         _root = root;
     }
 
-    /// <summary>Flushes the slice to the file, so that its pages may be evicted. Returns false if the disk is full.</summary>
+    /// <summary>
+    /// Flushes the pages buffered by this <see cref="RunOnce"/> call to the file, so that they may be evicted. Returns false if
+    /// the disk is full.
+    /// </summary>
     private bool TryEndSlice()
     {
         if (!_out.TryFlush())

@@ -19,7 +19,7 @@ internal sealed class FetchMarker(IDisk disk, string path)
     private const int MaxBytes = 1 << 20; // more than the bitmap of the largest file needs
 
     private readonly Lock _gate = new();
-    private SlotMap _groups = new(); // a bitmap of group numbers rather than slots
+    private SlotMap _groups = new(); // one bit for each group of 64 slots that contains fetched data
     private bool _exists;
     private bool _isUnsynced;
 
@@ -40,7 +40,6 @@ internal sealed class FetchMarker(IDisk disk, string path)
         }
     }
 
-    /// <summary>Whether the marker file exists.</summary>
     public bool Exists
     {
         get

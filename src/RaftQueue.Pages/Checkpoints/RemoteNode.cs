@@ -8,13 +8,13 @@ internal sealed class RemoteNode(ulong hash)
 {
     private readonly ulong[] _hashes = new ulong[TableNode.FanOut];
 
-    /// <summary>The hash of the node itself.</summary>
     public ulong Hash { get; } = hash;
 
     public ulong this[int index] => _hashes[index];
 
     /// <summary>
-    /// Decodes a node. Returns null if <paramref name="content"/> does not match the name or the node has no children.
+    /// Decodes a node. Returns null if <paramref name="content"/> does not match the hash in <paramref name="name"/> or the node
+    /// has no children.
     /// </summary>
     public static RemoteNode? Read(in PageName name, ReadOnlySpan<byte> content)
     {

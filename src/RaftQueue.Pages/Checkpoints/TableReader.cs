@@ -12,7 +12,7 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     private readonly uint _slots = (uint)Math.Min(superblock.Slots, file.Length / PageStore.PageSize);
     private uint _pages;
 
-    /// <summary>The slots of the table and its pages.</summary>
+    /// <summary>The slots used by the table nodes and pages read so far.</summary>
     private SlotMap Map { get; } = new();
 
     /// <summary>
@@ -48,7 +48,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     private bool StartsWithPageOne(TableNode root) =>
         root.Child(0)?.Child(0) is { } first ? first[0].IsEmpty && !first[1].IsEmpty : _pages == 0;
 
-    // `twin` is the twin table's node at this position, and `same` is that node if it is identical to this one.
+    // `twin` is the node at this position in the other checkpoint's table. `same` is that node if it is identical to the one to
+    // read, and null otherwise.
     private TableNode? ReadNode(TableEntry entry, int level, uint firstPage, TableNode? same, TableNode? twin)
     {
         if (!TakeSlot(entry, level, firstPage))
@@ -111,7 +112,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableNode? child = ReadNode(entry, node.Level - 1, firstPage, same, twinChild);
         if (child is null)
             return false;
-        // A shared node already has its children attached. A newly read node needs them attached, even if they are shared.
+        // A node shared with the other checkpoint's table already has its children attached. A newly read node needs them
+        // attached, even if they are shared.
         if (node.Child(index) is null)
             node.Attach(index, child);
         return true;

@@ -23,7 +23,7 @@ internal sealed unsafe class BufferPool : IDisposable
     private int _chunkCount;
     private readonly FrameChain _free = new();
     private readonly FrameChain _surplus = new(); // free frames above the limit, reused only if no other frame is free
-    private ushort[] _surplusPerChunk = []; // how many of those frames each chunk has
+    private ushort[] _surplusPerChunk = []; // the number of frames in _surplus from each chunk
     private uint _frameLimit = uint.MaxValue;
     private uint _decommitted; // frames above the limit whose memory was returned to the OS
     private bool _freeMayHaveSurplus; // whether _free may contain frames above the limit
@@ -31,10 +31,13 @@ internal sealed unsafe class BufferPool : IDisposable
 
     ~BufferPool() => Release();
 
-    /// <summary>The addresses of all chunks; see the remarks of the class.</summary>
+    /// <summary>
+    /// The addresses of all chunks. Another thread may keep using the returned array, because growth replaces it instead of
+    /// modifying it.
+    /// </summary>
     public nint[] Chunks => _chunks;
 
-    /// <summary>Every frame handed out so far has a lower number than this.</summary>
+    /// <summary>An exclusive upper bound for the numbers of all frames handed out so far.</summary>
     public uint Used => _unused;
 
     /// <summary>The number of frames in use.</summary>
@@ -49,7 +52,7 @@ internal sealed unsafe class BufferPool : IDisposable
     /// <summary>The number of bytes allocated from the OS.</summary>
     public long ReservedBytes => (long)_chunkCount * FramesPerChunk * PageStore.PageSize;
 
-    /// <summary>Returns the address of a frame.</summary>
+    /// <summary>Returns the address of a frame, which stays valid until the pool is disposed.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Pointer(uint frame) => Pointer(_chunks, frame);
 
@@ -96,7 +99,8 @@ internal sealed unsafe class BufferPool : IDisposable
     public bool IsSurplus(uint frame) => frame >= _frameLimit;
 
     /// <summary>
-    /// Sets aside the free frames above the limit that were freed before the limit was lowered, or were returned in a chain.
+    /// Moves free frames above the pool's limit from the free list to the surplus list, so that their chunks can be returned to
+    /// the OS. The free list contains such frames after the limit was lowered or a whole chain was returned.
     /// </summary>
     public void SetAsideFree()
     {

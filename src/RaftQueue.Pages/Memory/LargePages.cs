@@ -26,7 +26,8 @@ internal static unsafe partial class LargePages
     }
 
     /// <summary>
-    /// Returns the physical memory of such a region to the OS. The region stays usable, but its content is undefined.
+    /// Returns the physical memory of an aligned region of <see cref="Size"/> bytes to the OS. The region stays usable, but its
+    /// content is undefined.
     /// </summary>
     public static void Decommit(void* memory)
     {

@@ -21,15 +21,15 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
     private uint _next;
     private bool _isFull; // a rewrite failed because the disk is full, so the scan stops
 
-    /// <summary>The number of slots that may contain leftovers.</summary>
+    /// <summary>The number of free slots that may contain pages from an interrupted transfer.</summary>
     public long SlotsHeld { get; } = slots.LeftoverCount;
 
-    /// <summary>How many of those slots have been scanned.</summary>
+    /// <summary>How many of the <see cref="SlotsHeld"/> have been scanned.</summary>
     public long SlotsRead { get; private set; }
 
     /// <summary>
-    /// Reads the held slots in the next group of 64 and rewrites their pages. Returns false when the scan is complete or has
-    /// stopped.
+    /// Scans the next group of 64 slots for pages from an interrupted transfer, indexes them by hash, and rewrites them so that
+    /// the next fsync makes them durable. Returns false when the scan is complete or has stopped.
     /// </summary>
     public bool FindNext()
     {
@@ -62,7 +62,10 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
         return true;
     }
 
-    /// <summary>Claims a leftover page with this hash. Returns false if there is none or its slot is no longer held.</summary>
+    /// <summary>
+    /// Claims a page with this hash that an interrupted transfer left. Returns false if there is none or its slot has been
+    /// released in the meantime.
+    /// </summary>
     public bool TryTake(ulong hash, out TableEntry location)
     {
         if (!_found.Remove(hash, out location))
@@ -72,7 +75,7 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
         return slots.TryUseLeftover(location.Slot);
     }
 
-    /// <summary>Releases all remaining leftovers.</summary>
+    /// <summary>Frees the slots of all pages that <see cref="TryTake"/> has not claimed.</summary>
     public void ReleaseRemaining()
     {
         _found.Clear();

@@ -22,7 +22,6 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
 
     public TableNode? Root { get; private set; } = root;
 
-    /// <summary>The number of pages found to be corrupt.</summary>
     public int CorruptPages => _corrupt.Count;
 
     /// <summary>Whether verification is complete or not required.</summary>

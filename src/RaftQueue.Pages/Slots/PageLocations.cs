@@ -23,7 +23,6 @@ internal sealed class PageLocations
         }
     }
 
-    /// <summary>Sets or replaces a page's location.</summary>
     public void Set(uint page, TableEntry location)
     {
         Invariant.That(!location.IsEmpty, "a page location refers to a slot");

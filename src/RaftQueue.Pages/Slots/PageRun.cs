@@ -57,7 +57,6 @@ internal static class PageRun
         return null;
     }
 
-    /// <summary>Allocates a buffer for <see cref="ReadAll"/>.</summary>
     public static byte[] NewBuffer() => new byte[MaxPagesPerRead * PageStore.PageSize];
 
     /// <summary>

@@ -8,12 +8,13 @@ namespace RaftQueue.Pages;
 // fit in it.
 internal sealed partial class SlotFile
 {
-    private const int RunsPerStep = 256; // takes about 0.3 ms
+    // the maximum number of free slot ranges dropped from the cache per call, which takes about 0.3 ms
+    private const int RunsPerStep = 256;
     private const int WordsPerStep = 8 * SlotMap.BlockWords;
 
     private readonly List<(uint First, uint Count)> _runs = [];
     private readonly SlotMap _cached = new(); // slots that were used and have not been dropped from the cache since
-    private uint _dropCursor; // the number of words of _cached examined in this round
+    private uint _dropCursor; // the next word of _cached to examine in the current pass over the file
 
     /// <summary>
     /// Advises the OS that some free slots will not be read before they are overwritten. If a slot is taken concurrently, it is

@@ -8,7 +8,9 @@ internal sealed partial class SlotFile
 {
     private SlotMap _leftovers = new();
 
-    /// <summary>The number of held slots.</summary>
+    /// <summary>
+    /// The number of slots that are protected from reuse because they may hold pages of an interrupted checkpoint transfer.
+    /// </summary>
     public long LeftoverCount
     {
         get
@@ -64,7 +66,10 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>Returns the slots that <see cref="TryTakeLeftovers"/> took to the held set.</summary>
+    /// <summary>
+    /// Returns the slots that <see cref="TryTakeLeftovers"/> took to the leftovers of the interrupted transfer, so that they stay
+    /// protected from reuse.
+    /// </summary>
     public void HoldAgain(uint first, ulong slots)
     {
         lock (_gate)
@@ -74,7 +79,10 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>Makes a held slot part of the checkpoint in progress. Returns false if the slot is no longer held.</summary>
+    /// <summary>
+    /// Assigns a slot left by an interrupted transfer to the checkpoint in progress. Returns false if the slot has been released
+    /// in the meantime.
+    /// </summary>
     public bool TryUseLeftover(uint slot)
     {
         lock (_gate)
@@ -101,7 +109,8 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Releases all held slots, because the space is needed or the transfer is over. Returns false if none were held.
+    /// Frees all slots left by an interrupted transfer, because the space is needed or the transfer is over. Returns false if
+    /// there were none.
     /// </summary>
     public bool ReleaseLeftovers()
     {

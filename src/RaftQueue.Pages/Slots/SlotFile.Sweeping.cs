@@ -19,8 +19,9 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Ends the checkpoint in progress. If it was committed, it is among <paramref name="kept"/> and includes the evicted frozen
-    /// pages of <paramref name="committed"/>. The caller must then call <see cref="Sweep"/>.
+    /// Ends the checkpoint in progress and releases its claim on slots. If it was committed, <paramref name="kept"/> includes its
+    /// slot map, and <paramref name="committed"/> identifies the store whose frozen slots now belong to that map. The caller must
+    /// then call <see cref="Sweep"/>.
     /// </summary>
     public void EndCheckpoint(IEnumerable<SlotMap> kept, StoreSlots? committed)
     {
@@ -44,7 +45,9 @@ internal sealed partial class SlotFile
         while (SweepNext(ref block)) { }
     }
 
-    /// <summary>Sweeps the next block of the file. Returns false if there is none.</summary>
+    /// <summary>
+    /// Recomputes which slots are free in the next block of the slot bitmaps. Returns false if all blocks are done.
+    /// </summary>
     internal bool SweepNext(ref int block)
     {
         lock (_gate)

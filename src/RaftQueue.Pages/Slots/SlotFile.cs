@@ -11,7 +11,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
 {
     private const int TrimExtents = 2; // a smaller truncation is not worth a system call
     public const int TrimStepExtents = 16;
-    private const int RunSlots = 8; // adjacent slots are written in one disk operation
+
+    // the preferred number of adjacent slots to allocate, because they are written in one disk operation
+    private const int RunSlots = 8;
     private const uint SearchSlots = 1 << 16; // the number of slots searched per lock acquisition; a power of two
 
     private readonly CheckpointFile _owner = owner;
@@ -23,8 +25,10 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private readonly List<StoreSlots> _stores = [];
     private SlotMap _checkpoint = new();
     private uint _cursor = Superblock.SlotCount; // every lower slot is in use
-    private uint _runCursor = Superblock.SlotCount; // where the search for the next run starts
-    private uint _runsBelow = uint.MaxValue; // the file is to be truncated at this slot
+    private uint _runCursor = Superblock.SlotCount; // where the next search for adjacent free slots starts
+
+    // slots from this one onward are avoided, because the file is to be truncated there
+    private uint _runsBelow = uint.MaxValue;
 
     // the longest run worth searching for: a full search found no longer one, and no space has been freed since
     private int _run = RunSlots;
@@ -34,7 +38,6 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     private long _unsynced;
     private long _reservedForWriter; // free slots reserved for the checkpoint in progress
 
-    /// <summary>The number of bytes written but not yet synced.</summary>
     public long UnsyncedBytes => Interlocked.Read(ref _unsynced);
 
     /// <summary>All slots in use, excluding superblocks. Modified only under the lock.</summary>
@@ -43,7 +46,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// <summary>Whether any page has been evicted to the file since it was opened.</summary>
     public bool Evicts => _evicts;
 
-    /// <summary>The number of slots that hold evicted pages, including those of the frozen state.</summary>
+    /// <summary>
+    /// The number of slots that hold evicted pages, including pages that belong to the snapshot being checkpointed.
+    /// </summary>
     public long EvictedSlots
     {
         get
@@ -151,8 +156,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Searches for a run in only two segments of the file. This is for the apply loop, which must neither scan a large file nor
-    /// wait for it to grow.
+    /// Searches for adjacent free slots only in the current and the next segment of <see cref="SearchSlots"/> slots. This is for
+    /// the apply loop, which must neither scan a large file nor wait for it to grow.
     /// </summary>
     private bool TryTakeRunNear(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
@@ -172,7 +177,10 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return false;
     }
 
-    /// <summary>Searches the whole file once, one segment at a time, so that the lock is never held for long.</summary>
+    /// <summary>
+    /// Searches the whole file for adjacent free slots and takes them. It works one segment at a time, so that the lock is never
+    /// held for long.
+    /// </summary>
     private bool TryTakeFreeRun(
         StoreSlots? store,
         SlotUse use,
@@ -250,7 +258,6 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             _runsBelow = slot;
     }
 
-    /// <summary>Releases a slot.</summary>
     public void Release(StoreSlots? store, uint slot, SlotUse use)
     {
         lock (_gate)
@@ -263,7 +270,6 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Reassigns a slot to another use.</summary>
     public void Move(StoreSlots store, uint slot, SlotUse from, SlotUse to)
     {
         lock (_gate)
@@ -276,7 +282,7 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>Registers a store that uses the file.</summary>
+    /// <summary>Registers a page store that uses the file, and returns the object that tracks its slots.</summary>
     public StoreSlots Open()
     {
         var store = new StoreSlots();
@@ -292,7 +298,10 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
             _stores.Remove(store);
     }
 
-    /// <summary>Makes the store's evicted pages part of its frozen state.</summary>
+    /// <summary>
+    /// Reassigns the slots of the store's evicted pages to the snapshot that was just frozen, so that the checkpoint can
+    /// reference those pages without rewriting them.
+    /// </summary>
     public void FreezeEvicted(StoreSlots store)
     {
         lock (_gate)
@@ -423,7 +432,6 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>The number of slots in the file.</summary>
     public uint Slots
     {
         get

@@ -37,7 +37,7 @@ internal sealed class SlotMap
             Writable(slot >> 6) &= ~(1UL << (int)(slot & 63));
     }
 
-    /// <summary>Returns the bitmap of a word's 64 slots.</summary>
+    /// <summary>Returns the bitmap of the 64 slots that start at slot 64 * <paramref name="word"/>.</summary>
     public ulong WordAt(uint word)
     {
         uint block = word >> BlockShift;
@@ -70,7 +70,6 @@ internal sealed class SlotMap
             Join(WritableBlock((uint)block), words);
     }
 
-    /// <summary>Removes slots from a block.</summary>
     public void RemoveBlock(int block, ReadOnlySpan<ulong> words)
     {
         if (Block(block).IsEmpty)
@@ -80,7 +79,6 @@ internal sealed class SlotMap
             own[i] &= ~words[i];
     }
 
-    /// <summary>Replaces the slots of a block.</summary>
     public void SetBlock(int block, ReadOnlySpan<ulong> words)
     {
         if (!Block(block).IsEmpty || words.IndexOfAnyExcept(0UL) >= 0)
@@ -126,7 +124,6 @@ internal sealed class SlotMap
 
     public long Count() => _blocks.Sum(block => (long)CountIn(block));
 
-    /// <summary>Returns the number of slots in these words.</summary>
     public static int CountIn(ReadOnlySpan<ulong> words)
     {
         int count = 0;

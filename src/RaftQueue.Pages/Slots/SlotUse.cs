@@ -3,15 +3,17 @@ namespace RaftQueue.Pages;
 /// <summary>The purpose for which a slot is taken, other than belonging to a retained checkpoint.</summary>
 internal enum SlotUse
 {
-    /// <summary>The checkpoint being written.</summary>
+    /// <summary>The slot belongs to the checkpoint being written.</summary>
     Checkpoint,
 
-    /// <summary>A page evicted since the last freeze.</summary>
+    /// <summary>The slot holds a page that was evicted since the last freeze.</summary>
     Evicted,
 
-    /// <summary>A write-behind copy of a page, which is not read from the file yet.</summary>
+    /// <summary>
+    /// The slot holds a copy of a page that was written ahead of its eviction, and that the store does not reference yet.
+    /// </summary>
     WriteBehind,
 
-    /// <summary>A frozen page that is already in the file and will become part of the checkpoint in progress.</summary>
+    /// <summary>The slot holds a page of the frozen snapshot, and will become part of the checkpoint in progress.</summary>
     Frozen,
 }

@@ -11,11 +11,11 @@ namespace RaftQueue.Pages;
 /// <param name="maxBlocks">The maximum length of a run.</param>
 internal sealed class SlotWriter(SlotFile slots, int maxBlocks)
 {
-    private byte[] _buffer = []; // sized for the longest run so far
+    private byte[] _buffer = []; // sized for the longest run of adjacent slots so far
     private uint _runStart;
     private int _runLength;
     private int _filled; // the number of the run's slots that have a block in the buffer
-    private int _flushed; // how many of those have been written
+    private int _flushed; // the number of buffered blocks that have been written to the file
 
     /// <summary>The total number of blocks added.</summary>
     public long BlocksPut { get; private set; }

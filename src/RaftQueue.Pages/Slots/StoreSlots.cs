@@ -6,13 +6,13 @@ namespace RaftQueue.Pages;
 /// </summary>
 internal sealed class StoreSlots
 {
-    /// <summary>Pages evicted since the last freeze.</summary>
+    /// <summary>The slots of pages that were evicted since the last freeze.</summary>
     public SlotMap Evicted { get; set; } = new();
 
-    /// <summary>Write-behind copies of pages.</summary>
+    /// <summary>The slots of page copies that are being written ahead of their eviction.</summary>
     public SlotMap WriteBehind { get; } = new();
 
-    /// <summary>Frozen pages that are already in the file.</summary>
+    /// <summary>The slots of pages that belong to the frozen snapshot and are already in the file.</summary>
     public SlotMap Frozen { get; set; } = new();
 
     /// <summary>

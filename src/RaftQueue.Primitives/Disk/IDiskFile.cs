@@ -3,7 +3,7 @@ namespace RaftQueue.Primitives;
 /// <summary>An open file. Different threads may read and write at different offsets concurrently.</summary>
 public interface IDiskFile : IDisposable
 {
-    /// <summary>Size in bytes.</summary>
+    /// <summary>The size of the file in bytes.</summary>
     long Length { get; }
 
     /// <summary>

@@ -12,7 +12,6 @@ public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
     private readonly Lock _syncing = new();
     private DiskException? _failed;
 
-    /// <summary>Opens a file with <see cref="IDisk.Open"/> and wraps it.</summary>
     public static LatchedFile Open(IDisk disk, string path, bool create) => new(disk.Open(path, create), path);
 
     public long Length => file.Length;

@@ -94,7 +94,10 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
             node.Log.Info("disk space is available for state pages again; applying entries has resumed");
     }
 
-    /// <summary>Runs before any request is waiting, and does not count as a stalled slice.</summary>
+    /// <summary>
+    /// JIT-compiles the apply code, so that the first requests are not slow. It runs before the loop is marked busy, so it is not
+    /// mistaken for a stall.
+    /// </summary>
     private void WarmUp()
     {
         _isWarmedUp = true;

@@ -5,7 +5,10 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ApplyWatch(NodeShared node)
 {
-    /// <summary>An upper bound on the interval between two sweeps while the replica loop runs normally.</summary>
+    /// <summary>
+    /// The longest expected interval between two calls to <see cref="Sweep"/>. A longer gap means that the replica loop itself
+    /// was not running.
+    /// </summary>
     private const long MaxSweepIntervalMicroseconds = 100_000;
 
     private (long Slice, long Headway) _seen;
@@ -19,7 +22,9 @@ internal sealed class ApplyWatch(NodeShared node)
     /// </summary>
     public long StuckSinceMicroseconds { get; private set; }
 
-    /// <summary>Called every few dozen milliseconds.</summary>
+    /// <summary>
+    /// Samples the apply loop's progress and updates <see cref="StuckSinceMicroseconds"/>. Called every few dozen milliseconds.
+    /// </summary>
     public void Sweep(IReadOnlyList<ShardReplica> shards, long nowMicroseconds)
     {
         long progress = 0;

@@ -30,7 +30,7 @@ internal sealed class EntryReadAhead(IStoredLog log)
             return null;
         LogEntry entry = _entries[_next++];
         if (_next == _entries.Count)
-            Reset(); // the entry may be large, and the shard may now stay idle
+            Reset(); // drop the reference, because the entry may be large and the shard may now stay idle
         return entry;
     }
 

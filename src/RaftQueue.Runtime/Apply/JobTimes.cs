@@ -40,7 +40,7 @@ internal static class JobTimes
         KeyValuePair<string, object?> label = default;
         foreach ((byte[] queue, long milliseconds) in times)
         {
-            // The jobs of an entry usually belong to the same queue.
+            // Reuse the label if possible, because the jobs of an entry usually belong to the same queue.
             if (queue != labeledQueue)
                 label = new("queue", Encoding.UTF8.GetString(queue));
             labeledQueue = queue;

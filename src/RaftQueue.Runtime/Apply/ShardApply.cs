@@ -69,7 +69,10 @@ internal sealed class ShardApply
 
     public JobStore Store => State.Store;
 
-    /// <summary>See <see cref="JobStore.ProgressCounter"/>. May be read from any thread.</summary>
+    /// <summary>
+    /// A counter that advances while entries are applied, by which <c>ApplyWatch</c> distinguishes slow work from a stall. May be
+    /// read from any thread.
+    /// </summary>
     public long Progress => State.Store.ProgressCounter;
 
     public LeaseWaiters Leases { get; }
@@ -81,8 +84,8 @@ internal sealed class ShardApply
     public StateHashResponder Hashes { get; }
 
     /// <summary>
-    /// If nonzero, the state started empty although this node previously had one, and this is where its log ended. The state must
-    /// not be read until it has reached this index again. Set at startup.
+    /// If nonzero, the node lost its state and started empty, and this is the index at which its log ended. The state must not be
+    /// read until it has reached this index again. Set at startup.
     /// </summary>
     public LogIndex HeldUpTo { get; set; }
 
@@ -110,7 +113,8 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// Queues confirmed reads until the state has been applied through <paramref name="index"/>. Called on the replica loop.
+    /// Queues linearizable reads, for which the leader has confirmed its leadership, until the state has been applied through
+    /// <paramref name="index"/>. Called on the replica loop.
     /// </summary>
     public void AddReads(List<PendingRead> reads, LogIndex index) =>
         _loop.Post(() =>
@@ -143,7 +147,10 @@ internal sealed class ShardApply
             callback(holds);
         });
 
-    /// <summary>Releases the hold because the installation was canceled. Called on the checkpoint loop.</summary>
+    /// <summary>
+    /// Lets the apply loop continue past the index set by <see cref="HoldBelow"/>, because the checkpoint installation was
+    /// canceled. Called on the checkpoint loop.
+    /// </summary>
     public void ReleaseHold() => _loop.Post(() => _holdBelow = NoHold);
 
     /// <summary>
@@ -214,7 +221,9 @@ internal sealed class ShardApply
         return Math.Min(reads, Math.Min(waiters, Watches.Serve(nowMicroseconds)));
     }
 
-    /// <summary>Notifies the origin node, which may be this one, that its request is not waiting here.</summary>
+    /// <summary>
+    /// Notifies the node that accepted a request, which may be this one, that the request was rejected without being proposed.
+    /// </summary>
     public void Reject(NodeId originNode, NotAppliedReason reason, ulong number)
     {
         if (originNode == _node.Self)
@@ -232,7 +241,10 @@ internal sealed class ShardApply
     /// <summary>Whether applying is paused until there is disk space for the pages that must be evicted.</summary>
     public bool IsOutOfSpace => State.Pages.IsOutOfSpace;
 
-    /// <summary>Performs memory maintenance on the state's pages. Returns whether the state is short of disk space.</summary>
+    /// <summary>
+    /// Schedules maintenance of the checkpoint file, completes pending evictions and cleans up after checkpoints. Returns whether
+    /// the state is short of disk space.
+    /// </summary>
     public bool MaintainPages(long nowMicroseconds)
     {
         PageStore pages = State.Pages;
@@ -240,7 +252,7 @@ internal sealed class ShardApply
         if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0)
             _checkpoints.MaintainPages(State, OnPagesMaintained);
         pages.CollectWrittenBatches();
-        // Retry here, because nothing else may trigger an allocation while new work is rejected.
+        // Retry eviction here, because while new work is rejected, no page allocation may occur to trigger it.
         if (pages.IsShortOfSpace)
             pages.RetryEviction();
         if (pages.NeedsCleanup)
@@ -248,7 +260,9 @@ internal sealed class ShardApply
         return pages.IsShortOfSpace || pages.HasNoReserve;
     }
 
-    /// <summary>Called on the checkpoint loop. If the disk is full, maintenance is retried after a delay.</summary>
+    /// <summary>
+    /// Called on the checkpoint loop when file maintenance has finished. If the disk is full, the next attempt is delayed.
+    /// </summary>
     private void OnPagesMaintained(bool hasSpace)
     {
         if (!hasSpace)
@@ -302,8 +316,8 @@ internal sealed class ShardApply
                     ? CommandOutcome.Unknown(Shard)
                     : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result))
             );
-            // Another copy may still wait at the leader. Copies belongs to the replica loop; a stale value only delays this
-            // cleanup.
+            // If the request was sent more than once, a duplicate may still wait at the leader. The Copies counter belongs to the
+            // replica loop, but a stale value only delays this cleanup.
             if (request.IsLease && request.Copies > 1)
                 Replica.Loop.Post(_ => Replica.Router.CancelAtLeader(request));
         }
@@ -324,8 +338,8 @@ internal sealed class ShardApply
     private void RevokeGrants(ReadOnlyMemory<byte> grants) => Replica.Loop.Post(_ => Replica.Router.Revoke(grants.Span));
 
     /// <summary>
-    /// Returns whether a position is far behind what was already committed at startup. A checkpoint there would prolong a slow
-    /// start for little benefit, because a later checkpoint position follows soon.
+    /// Returns whether a checkpoint entry is far behind what was already committed at startup. Taking that checkpoint would
+    /// prolong a slow start for little benefit, because a later checkpoint entry follows soon.
     /// </summary>
     private bool IsOld(LogIndex position) => Volatile.Read(ref _committedAtStart) - position.Value > FarBehindEntries;
 

@@ -13,6 +13,6 @@ internal sealed class ShardState(PageStore pages, JobStore store, MembershipReco
 
     public JobStore Store { get; } = store;
 
-    /// <summary>Changes only as entries are applied, on the apply loop.</summary>
+    /// <summary>The cluster membership as of the applied index. It changes only on the apply loop.</summary>
     public MembershipRecord? Membership { get; set; } = membership;
 }

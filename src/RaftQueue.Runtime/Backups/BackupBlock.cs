@@ -64,7 +64,6 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         return BinaryPrimitives.ReadUInt32LittleEndian(header) == Magic && block.Length is >= 0 and <= MaxBytes;
     }
 
-    /// <summary>Returns whether the checksum matches the header and the payload.</summary>
     public bool IsIntact(ReadOnlySpan<byte> block) =>
         BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) == Checksum(block);
 

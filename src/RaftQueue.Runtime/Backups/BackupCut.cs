@@ -6,7 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// One open checkpoint of each shard. The checkpoints are kept on disk until the cut is disposed, for a limited time.
+/// The checkpoints that make up a backup: one open checkpoint per shard. They are kept on disk until this object is disposed, but
+/// only for a limited time.
 /// </summary>
 internal sealed class BackupCut(int shards) : IDisposable
 {
@@ -24,7 +25,8 @@ internal sealed class BackupCut(int shards) : IDisposable
         [.. _readers.Select((_, i) => new ShardId((ushort)i)).Select(shard => (shard, CheckpointOf(shard).Info.Index))];
 
     /// <summary>
-    /// Reads <see cref="JobStore.LastExchangeIndexOf"/> of a checkpoint. Returns null if its root page cannot be read.
+    /// Returns the log index at which the shard's checkpointed state last exchanged messages with another shard (see
+    /// <see cref="JobStore.LastExchangeIndexOf"/>), or null if its root page cannot be read.
     /// </summary>
     public LogIndex? LastExchangeIndex(ShardId shard)
     {

@@ -20,10 +20,15 @@ internal sealed class BackupCutter(NodeParts parts)
     private const long PollMs = 20;
     private const long RenewMs = 1_000;
 
-    /// <summary>How long delivery may stay paused while this node is still writing earlier checkpoints.</summary>
+    /// <summary>
+    /// How long a backup may pause messages between shards while this node is still writing earlier checkpoints.
+    /// </summary>
     private const long MaxPauseMs = 30_000;
 
-    /// <summary>How long one cut may take, including all attempts and the time to write its checkpoints.</summary>
+    /// <summary>
+    /// The time limit for obtaining consistent checkpoints of all shards, including all attempts and the time to write the
+    /// checkpoints.
+    /// </summary>
     private const long MaxCutMs = 10 * 60_000;
 
     private readonly ShardId[] _shards = [.. parts.Applies.Select(apply => apply.Shard)];
@@ -45,7 +50,8 @@ internal sealed class BackupCutter(NodeParts parts)
                 return cut;
             if (Failure != NotAppliedReason.None)
                 return null;
-            // Delivery catches up meanwhile. The jitter separates backups that blocked each other.
+            // Wait before the next attempt, so that the paused messages between shards are delivered. The jitter separates
+            // backups that blocked each other.
             long jitterMs = (long)(SplitMix64.Mix(_holder + (ulong)attempt) % RenewMs);
             await DelayAsync(RenewMs + jitterMs, cancellationToken).ConfigureAwait(false);
         }
@@ -54,7 +60,10 @@ internal sealed class BackupCutter(NodeParts parts)
         return null;
     }
 
-    /// <summary>Returns null if the attempt failed, and sets <see cref="Failure"/> if another attempt would not help.</summary>
+    /// <summary>
+    /// Pauses messages between shards and requests checkpoints until this node has started one in every shard. Returns null if
+    /// the attempt failed, and sets <see cref="Failure"/> if another attempt would not help.
+    /// </summary>
     private async Task<Marks?> TryStartCheckpointsAsync(CancellationToken cancellationToken)
     {
         ShardId[] pending = _shards;
@@ -80,7 +89,7 @@ internal sealed class BackupCutter(NodeParts parts)
                 if (pending.Length == 0)
                     return new Marks(pauses, checkpoints);
 
-                // This node skips a checkpoint while it writes the previous one.
+                // This node skips a checkpoint while it writes the previous one, so wait, renew the pause and request another.
                 await DelayAsync(RenewMs, cancellationToken).ConfigureAwait(false);
                 if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is null)
                     return null;
@@ -134,7 +143,9 @@ internal sealed class BackupCutter(NodeParts parts)
     private Task<LogIndex[]?> PauseAsync(ShardId[] shards, CancellationToken cancellationToken) =>
         SubmitAsync(shards, CommandType.PauseDelivery, PauseBody(PauseDeliveryCommand.MaxDurationMs), cancellationToken);
 
-    /// <summary>The outcome does not matter: a pause that is not ended expires.</summary>
+    /// <summary>
+    /// Resumes the delivery of messages between shards. The commands are not awaited, because a pause also expires by itself.
+    /// </summary>
     private void Resume(ShardId[] shards)
     {
         foreach (ShardId shard in shards)
@@ -173,7 +184,8 @@ internal sealed class BackupCutter(NodeParts parts)
         parts.Replica.Delays.WaitAsync(durationMs, cancellationToken);
 
     /// <summary>
-    /// For each shard, the index of the pause and of the first checkpoint that was requested after all pauses were committed.
+    /// Two log indexes per shard: where message delivery was paused, and the first checkpoint requested after all shards had
+    /// paused.
     /// </summary>
     private sealed record Marks(LogIndex[] Pauses, LogIndex[] Checkpoints);
 }

@@ -201,7 +201,6 @@ public sealed class BackupFile : IDisposable
     {
         public OfferedCheckpoint Checkpoint { get; set; }
 
-        /// <summary>The nodes of the checkpoint's page table.</summary>
         public Dictionary<(int Level, uint Number), byte[]> Nodes { get; } = [];
 
         /// <summary>File positions of the blocks that hold the shard's pages.</summary>

@@ -75,7 +75,8 @@ public static class BackupRestore
     }
 
     /// <summary>
-    /// Rewrites the state for a new cluster, which must not reuse the old cluster's sequence numbers. Returns the number of jobs.
+    /// Writes a new checkpoint in which sequence numbers skip ahead, because the new cluster must not reuse those that the old
+    /// cluster issued after the backup. Returns the number of jobs.
     /// </summary>
     private static long RewriteForNewCluster(CheckpointFile file)
     {

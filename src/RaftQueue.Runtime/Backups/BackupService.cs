@@ -5,7 +5,9 @@ namespace RaftQueue.Runtime;
 /// <summary>Takes the backups of one node. Thread-safe.</summary>
 internal sealed class BackupService(NodeParts parts)
 {
-    /// <summary>Each running backup keeps one checkpoint of every shard on disk.</summary>
+    /// <summary>
+    /// The maximum number of concurrent backups. It is small because each keeps one checkpoint of every shard on disk.
+    /// </summary>
     private const int MaxRunning = 4;
 
     private const int MaxCuts = 100;

@@ -17,7 +17,10 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
 
     private const int PagesPerBlock = 64;
 
-    /// <summary>How far the writer may be ahead of <see cref="TransferLimits.BytesPerSecond"/>.</summary>
+    /// <summary>
+    /// The burst allowance: the writer waits once it is this many milliseconds ahead of its rate limit,
+    /// <see cref="TransferLimits.BytesPerSecond"/>.
+    /// </summary>
     private const long BurstMs = 100;
 
     private readonly PageName[] _names = new PageName[PagesPerBlock];
@@ -27,14 +30,20 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
         BackupBlock.HeaderBytes + (PagesPerBlock * (BackupBlock.PagePrefixBytes + PageName.PageBytes))
     ];
 
-    /// <summary>The hash of the most recently written content, by shard and page number.</summary>
+    /// <summary>
+    /// The hash of each page that the backup already contains, by shard and page number, so that unchanged pages are not written
+    /// twice.
+    /// </summary>
     private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
 
     private ShardId _shard;
     private bool _hasHeader;
     private long _busyUntilMicroseconds;
 
-    /// <summary>Returns true when the backup is complete, and false if it has to continue with a newer cut.</summary>
+    /// <summary>
+    /// Writes the pages of these checkpoints that the backup does not contain yet. Returns true when the backup is complete, and
+    /// false if a checkpoint was discarded meanwhile, so that the caller must continue with newer ones.
+    /// </summary>
     public async Task<bool> TryWriteAsync(BackupCut cut, CancellationToken cancellationToken)
     {
         if (!_hasHeader)

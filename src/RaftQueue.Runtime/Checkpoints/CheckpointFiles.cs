@@ -25,7 +25,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private readonly CheckpointFile?[] _files = new CheckpointFile?[options.Shards];
     private readonly bool[] _needRepair = new bool[options.Shards];
 
-    // true until the state has been compared
+    // per shard; true at startup, until the state's hash has been compared with the peers'
     private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
     private readonly LogIndex?[] _replayFrom = new LogIndex?[options.Shards];
     private readonly bool[] _agreedSince = new bool[options.Shards];
@@ -49,7 +49,6 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>Returns the page cache options for a shard.</summary>
     public PageStoreOptions StoreOptions(ShardId shard) =>
         new()
         {
@@ -92,7 +91,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             return _needRepair[shard.Value];
     }
 
-    /// <inheritdoc cref="NeedsRepair"/>
+    /// <summary>Records that a shard's file is corrupt or diverged (see <see cref="NeedsRepair"/>).</summary>
     public void SetNeedsRepair(ShardId shard)
     {
         lock (_gate)
@@ -162,8 +161,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Prepares a shard's file before anything is loaded. <paramref name="agreed"/> is the index from which the log continues. If
-    /// a replay marker exists, rolls back to that index, or to a later checkpoint that the marker names, and returns true.
+    /// Prepares a shard's file before anything is loaded. <paramref name="agreed"/> is the index of the checkpoint from which the
+    /// log continues. If a <see cref="ReplayMarker"/> requests that a doubtful state be rebuilt from the log, this rolls back to
+    /// that checkpoint, or to a later one that the marker names, and returns true.
     /// </summary>
     public bool Begin(ShardId shard, LogIndex agreed)
     {
@@ -180,8 +180,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Returns whether the log has already been replayed since a majority last agreed on a checkpoint, in which case another
-    /// replay would not help.
+    /// Returns whether this node has already rebuilt a doubtful state by replaying the log, and no majority has agreed on a
+    /// checkpoint since. Another replay would not help then.
     /// </summary>
     public bool HasReplayed(ShardId shard)
     {
@@ -233,7 +233,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             _inDoubt[shard.Value] = inDoubt;
     }
 
-    /// <summary>Returns the value last passed to <see cref="SetInDoubt"/>. Thread-safe.</summary>
+    /// <summary>
+    /// Returns whether the shard's state may differ from the majority's, or has not been compared with it since startup.
+    /// Thread-safe.
+    /// </summary>
     public bool IsInDoubt(ShardId shard)
     {
         lock (_gate)
@@ -266,8 +269,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private int SharedPages()
     {
         const long PagesPerMiB = (1 << 20) / PageStore.PageSize;
-        // Reserve 1/32 of the budget for the temporary memory that load during a checkpoint needs. That memory grows with the
-        // state, and the process has a memory limit too.
+        // Reserve 1/32 of the budget for the extra memory needed while requests are served during a checkpoint. That memory grows
+        // with the state, and the process has a memory limit too.
         long pages = (options.MemoryBudgetMiB - options.OtherShardsMiB) * PagesPerMiB / 32 * 31;
         return (int)Math.Clamp(pages / options.Shards, PageStore.MinResidentPages, PageStore.MaxPages);
     }

@@ -26,7 +26,9 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     /// <summary>Returns whether a checkpoint of the shard is being written or installed. Thread-safe.</summary>
     public bool IsBusy(ShardId shard) => Volatile.Read(ref _busy[shard.Value]) != 0;
 
-    /// <summary>Releases the claim, whether or not the checkpoint succeeded.</summary>
+    /// <summary>
+    /// Releases the claim that <see cref="TryBegin"/> made on the shard, whether or not the checkpoint succeeded.
+    /// </summary>
     public void End(ShardId shard) => Volatile.Write(ref _busy[shard.Value], 0);
 
     /// <summary>Queues a checkpoint for writing. Called on the apply loop after <see cref="TryBegin"/>.</summary>
@@ -57,8 +59,8 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         long now = node.Clock.MonotonicMicroseconds;
         foreach (ICheckpointJob job in _inbox.TakeAll())
         {
-            // These jobs run between the slices of a long job. Otherwise eviction would have to wait for the disk itself, and a
-            // marker might not be written before the process dies.
+            // These two jobs bypass the queue and run between the slices of a long job. Otherwise the apply loop would have to
+            // sync the file itself, and a corruption marker might not be written before the process dies.
             if (job is MaintainPagesJob or MarkCorruptJob)
                 job.RunSlice(now);
             else

@@ -4,27 +4,26 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The root hashes of one shard's checkpoints by index, both this node's and those that voters reported. A node that skipped a
-/// position has no vote on it. At most <see cref="MaxPositions"/> positions are stored per node. Used on the replica loop.
+/// The root hashes of one shard's checkpoints by log index, both this node's and those that voters reported, which are compared
+/// to detect diverged state. A node that skipped a checkpoint has no vote on it. At most <see cref="MaxPositions"/> checkpoints
+/// are stored per node. Used on the replica loop.
 /// </summary>
 internal sealed class CheckpointRoots
 {
-    /// <summary>The number of positions that are stored for this node and for each voter.</summary>
+    /// <summary>The number of recent checkpoints whose root hashes are stored for this node and for each voter.</summary>
     public const int MaxPositions = 8;
 
     private readonly List<(LogIndex Index, ulong Root)> _own = [];
     private readonly Dictionary<NodeId, List<(LogIndex Index, ulong Root)>> _reported = [];
 
-    /// <summary>This node's roots in index order.</summary>
+    /// <summary>The root hashes of this node's recent checkpoints, in index order.</summary>
     public IReadOnlyList<(LogIndex Index, ulong Root)> Own => _own;
 
-    /// <summary>Records a local checkpoint.</summary>
     public void Add(LogIndex index, ulong root) => Put(_own, index, root);
 
-    /// <summary>Discards this node's roots because its state has been replaced.</summary>
+    /// <summary>Discards this node's root hashes because its state has been replaced.</summary>
     public void ClearOwn() => _own.Clear();
 
-    /// <summary>Records a checkpoint that a voter reported.</summary>
     public void AddReported(NodeId voter, LogIndex index, ulong root)
     {
         if (!_reported.TryGetValue(voter, out List<(LogIndex Index, ulong Root)>? roots))
@@ -43,8 +42,8 @@ internal sealed class CheckpointRoots
     }
 
     /// <summary>
-    /// Compares this node's roots above the newest agreed position with the voters' roots. Returns the worst verdict and the
-    /// checkpoint that it applies to.
+    /// Compares the root hashes of this node's checkpoints after <see cref="Agreed"/> with those that the voters reported, and
+    /// advances <see cref="Agreed"/> if a majority matches. Returns the worst verdict and the checkpoint that it applies to.
     /// </summary>
     public (HashVerdict Verdict, LogIndex Index, ulong Root) Compare(NodeId self, IReadOnlyList<MemberInfo> voters)
     {
@@ -62,11 +61,14 @@ internal sealed class CheckpointRoots
         return worst;
     }
 
-    /// <summary>The newest position on which a majority is known to agree with this node, or zero if there is none yet.</summary>
+    /// <summary>
+    /// The index of the newest checkpoint whose root hash a majority is known to share with this node, or zero if there is none
+    /// yet.
+    /// </summary>
     public LogIndex Agreed { get; private set; }
 
     /// <summary>
-    /// Returns the highest position at or after which this node and all given voters have a checkpoint, or zero if any of them
+    /// Returns the highest log index at or after which this node and all given voters have a checkpoint, or zero if any of them
     /// has reported none.
     /// </summary>
     public LogIndex HeldByAll(IEnumerable<NodeId> others)
@@ -78,8 +80,8 @@ internal sealed class CheckpointRoots
     }
 
     /// <summary>
-    /// Returns whether voters reported different roots for a position that this node skipped, above the newest agreed one. This
-    /// node does not know which is correct, but a checkpoint of its own could break the tie.
+    /// Returns whether voters reported different root hashes for a checkpoint after <see cref="Agreed"/> that this node skipped.
+    /// This node does not know which is correct, but a checkpoint of its own could break the tie.
     /// </summary>
     public bool OthersDiffer() =>
         _reported
@@ -91,9 +93,9 @@ internal sealed class CheckpointRoots
             );
 
     /// <summary>
-    /// Returns whether voters reported a position that this node skipped, and no majority agrees on that position or a later one.
-    /// A node with that checkpoint may be in doubt because of a root that another node reported before restarting, and only a new
-    /// checkpoint position can resolve that.
+    /// Returns whether voters reported a checkpoint that this node skipped, and no majority agrees on that checkpoint or a later
+    /// one. A node that took it may be in doubt because of a hash that another node reported before restarting, and only a new
+    /// checkpoint can resolve that.
     /// </summary>
     public bool IsUndecidedElsewhere(IReadOnlyList<MemberInfo> voters)
     {

@@ -96,7 +96,7 @@ internal sealed class CheckpointSource(
         ShardId shard = reader.Info.Shard;
         if (isFirst)
             log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Corruption}");
-        // The node does not depend on a checkpoint that only the reader retains.
+        // Corruption needs no repair if the checkpoint is retained only for this reader, because the node does not depend on it.
         if (!Retains(reader.Info))
             return;
         onCorruption(shard, corrupt);

@@ -13,9 +13,7 @@ internal sealed record OpenedDirectory(
     ulong Boot
 ) : IDisposable
 {
-    /// <summary>
-    /// The size of the cache of recent log entries for all shards together. The next constant is the minimum per shard.
-    /// </summary>
+    /// <summary>The size of the cache of recent log entries for all shards together.</summary>
     private const long LogCacheBytes = 8 << 20;
     private const long MinLogCacheBytes = 1 << 20;
 

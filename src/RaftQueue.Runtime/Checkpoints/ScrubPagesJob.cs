@@ -16,13 +16,12 @@ internal sealed class ScrubPagesJob(
     Action<ShardId, PageName[]> onCorruption
 ) : ICheckpointJob
 {
-    /// <summary>The number of pages that are read per slice.</summary>
     public const int PagesPerSlice = 64;
 
     private const long StartMicroseconds = 10_000_000; // leave the disk to startup reads first
     private const long PaceMicroseconds = 1_000_000;
     private const long PassMicroseconds = 3_600_000_000;
-    private const int PauseFactor = 50; // pause for this multiple of the read time
+    private const int PauseFactor = 50; // between batches, pause for this multiple of the time that the read took
 
     private readonly PageName[] _names = new PageName[PagesPerSlice];
     private readonly bool[] _found = new bool[PagesPerSlice];

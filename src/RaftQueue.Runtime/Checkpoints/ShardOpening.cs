@@ -41,7 +41,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     /// <summary>Whether the shard has never stored anything, except possibly a restored backup.</summary>
     public bool IsBlank { get; private set; }
 
-    /// <summary>The root hash of the restored state, or 0 if there is none.</summary>
+    /// <summary>The root hash of the state that was restored from a backup, or 0 if there is none.</summary>
     public ulong RestoredRoot { get; private set; }
 
     public static ShardOpening Open(ShardId shard, WriteAheadLog wal, CheckpointFiles files, INodeLog log)
@@ -65,7 +65,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
                 store.AppliedIndex == info.Index && store.StateHash == info.StateHash,
                 "a checkpoint's state matches its metadata"
             );
-            _ = store.NextDueMs; // the loops read this before they run, so detect a corrupt page now
+            // the loops read this value at startup, so read it here, where a corrupt page can still be handled
+            _ = store.NextDueMs;
             return (new ShardState(pages, store, membership), info);
         }
         catch

@@ -56,7 +56,8 @@ internal sealed class WriteCheckpointJob(
             files.Repaired(shard);
             Committed(file, shard);
             _writer.Dispose();
-            // Release the claim now. Trimming finishes before the next job runs, so the next checkpoint need not be skipped.
+            // Allow the shard's next checkpoint to begin now, so that it is not skipped. Trimming the file finishes before the
+            // next job runs.
             loop.End(shard);
             _isTrimming = true;
             return TrimSlice(file, nowMicroseconds);
@@ -75,7 +76,7 @@ internal sealed class WriteCheckpointJob(
         if (file.Trim())
             return NextSliceTime(nowMicroseconds);
         if (file.Preallocate())
-            return nowMicroseconds; // one extent per call
+            return nowMicroseconds; // preallocate one extent per slice, and run again immediately
         PublishStats(file);
         return ILoopBody.Never;
     }
@@ -95,7 +96,10 @@ internal sealed class WriteCheckpointJob(
         return now + Math.Min(PauseFactor * (now - beganMicroseconds), MaxPauseMicroseconds);
     }
 
-    /// <summary>Returns the total for all shards, because they share the log.</summary>
+    /// <summary>
+    /// Returns the number of durable log entries of all shards together, because they share one log. An unchanged value means
+    /// that the log is idle.
+    /// </summary>
     private long LoggedEntries() =>
         Enumerable.Range(0, node.Options.Shards).Sum(shard => node.Wal.DurableIndex(new ShardId((ushort)shard)).Value);
 

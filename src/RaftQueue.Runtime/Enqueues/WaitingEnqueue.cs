@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// An enqueue whose command is held back until the local state shows capacity in the queue. The outcome is "found" if there is
-/// capacity or the command needs none. Used on the apply loop.
+/// An enqueue whose command is held back until the local state shows capacity in the queue. It completes with
+/// <c>ReadOutcome.Found</c> set if there is capacity or the command needs none. Used on the apply loop.
 /// </summary>
 internal sealed class WaitingEnqueue(
     ShardId shard,

@@ -14,7 +14,7 @@ internal sealed class WaitingEnqueues(ShardApply apply)
 
     private readonly List<WaitingEnqueue> _waiting = [];
 
-    // capacity at the last check, minus the jobs released since
+    // per queue, the free capacity at the last check, minus the jobs of the enqueues that were allowed to proceed since
     private readonly Dictionary<byte[], long> _capacity = new(QueueNameComparer.Instance);
     private long _checkAt;
     private bool _endsWaits;
@@ -28,7 +28,10 @@ internal sealed class WaitingEnqueues(ShardApply apply)
     /// <summary>Ends current and future waits promptly, because the node is stopping.</summary>
     public void EndWaits() => _endsWaits = true;
 
-    /// <summary>Releases or expires waiting enqueues. Returns the time of the next check in monotonic microseconds.</summary>
+    /// <summary>
+    /// Lets waiting enqueues proceed if their queue has capacity, and ends those whose wait has expired. Returns the time of the
+    /// next check in monotonic microseconds.
+    /// </summary>
     public long Serve(long nowMicroseconds)
     {
         if (nowMicroseconds >= _checkAt)

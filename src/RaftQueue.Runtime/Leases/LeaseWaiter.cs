@@ -18,7 +18,7 @@ internal sealed class LeaseWaiter
 
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>The request's node in the wait list of each of its queues, in order of preference.</summary>
+    /// <summary>The request's linked list node in the wait list of each of its queues, in order of preference.</summary>
     public required LinkedListNode<LeaseWaiter>[] QueueNodes { get; init; }
 
     public required int MaxJobs { get; init; }
@@ -36,16 +36,23 @@ internal sealed class LeaseWaiter
     /// <summary>The queue whose jobs the command in flight expects to lease.</summary>
     public WaitingQueue? InFlightQueue { get; set; }
 
-    /// <summary>The node in the list of requests that pull jobs ahead of their due time.</summary>
+    /// <summary>
+    /// The request's linked list node among the requests that accept jobs before their due time, or null if it does not accept
+    /// them.
+    /// </summary>
     public LinkedListNode<LeaseWaiter>? PullAheadNode { get; set; }
 
-    /// <summary>The node in the list of requests with the same idempotency key.</summary>
+    /// <summary>
+    /// The request's linked list node among the requests with the same idempotency key, or null if it has no key.
+    /// </summary>
     public LinkedListNode<LeaseWaiter>? KeyNode { get; set; }
 
     /// <summary>The approximate memory used by the request, excluding its queues.</summary>
     public int Bytes => OwnBytes + Body.Length + (QueueNodes.Length * NodeBytes) + (Key is null ? 0 : KeyBytes);
 
-    /// <summary>Whether a confirmation round for the empty response is in progress.</summary>
+    /// <summary>
+    /// Whether the leader is confirming its leadership, which it must do before it reports that there are no jobs.
+    /// </summary>
     public bool Confirming { get; set; }
 
     /// <summary>
@@ -54,14 +61,14 @@ internal sealed class LeaseWaiter
     public bool IsDue { get; set; }
 
     /// <summary>
-    /// The time until which the empty response may be delayed for permits from another shard, or null before the first delay.
+    /// The time until which an expired request keeps waiting for another shard to lend the limit permits that its jobs need, or
+    /// null if it has not waited for permits yet.
     /// </summary>
     public long? PermitDeadlineMicroseconds { get; set; }
 
-    /// <summary>Whether the caller left while the command was in flight.</summary>
+    /// <summary>Whether the client canceled the request or disconnected while its lease command was in flight.</summary>
     public bool IsCancelled { get; set; }
 
-    /// <summary>Whether the request has been completed or removed.</summary>
     public bool IsCompleted { get; set; }
 }
 
@@ -77,7 +84,10 @@ internal sealed class WaitingQueue(byte[] name) : LinkedList<LeaseWaiter>
 
     public byte[] Name => name;
 
-    /// <summary>The number of jobs that commands in flight expect to lease. They may lease fewer or different jobs.</summary>
+    /// <summary>
+    /// The number of this queue's jobs that proposed but unapplied lease commands expect to take. They may lease fewer or
+    /// different jobs.
+    /// </summary>
     public long InFlightJobs { get; set; }
 }
 

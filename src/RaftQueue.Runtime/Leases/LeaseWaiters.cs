@@ -26,7 +26,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private const int ManyQueuesBytes = 1024;
 
     /// <summary>
-    /// The maximum number of queues visited in one pull-ahead scan, which keeps a scan within a few milliseconds.
+    /// The maximum number of queues visited in one scan of the requests that accept jobs before their due time. It keeps a scan
+    /// within a few milliseconds.
     /// </summary>
     private const int MaxQueuesPerScan = 20_000;
 
@@ -37,7 +38,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
-    private readonly HashSet<WaitingQueue> _reserving = []; // queues that may have a job that needs several permits
+
+    // queues that may have a job for which limit permits must be reserved, because it needs several
+    private readonly HashSet<WaitingQueue> _reserving = [];
     private long _reservationsCheckedAt;
     private Term _term;
     private LeaderClock? _clock;
@@ -122,12 +125,13 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= maxBytes;
     }
 
-    /// <summary>Cancels a request whose caller has left.</summary>
+    /// <summary>Cancels a request whose client is no longer waiting.</summary>
     public void Cancel(Incarnation origin, ulong number)
     {
         if (!_byRequest.TryGetValue((origin, number), out LeaseWaiter? waiter))
             return;
-        // Keep a request in flight, because a retry with the same key must wait for its command.
+        // Do not remove a request whose command is in flight, because a retry with the same idempotency key must wait for that
+        // command.
         if (waiter.InFlight)
             waiter.IsCancelled = true;
         else
@@ -154,7 +158,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         {
             if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter))
                 OnCommandApplied(waiter, grant.Code);
-            // the key is unknown, so wake all of them
+            // The granted request's idempotency key is unknown here, so recheck all waiting requests that have a key.
             else if (grant.Code == ResultCode.Ok)
                 _wokenRetries.UnionWith(_byKey.Values);
         }
@@ -209,7 +213,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         return Math.Min(next, _byDeadline.Next);
     }
 
-    /// <summary>Called when the round for an empty response has been confirmed and the state has reached its index.</summary>
+    /// <summary>
+    /// Sends an expired request its empty response, unless a job has become available. Called when the leadership has been
+    /// confirmed and the state has reached the read index.
+    /// </summary>
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
         waiter.Confirming = false;
@@ -242,7 +249,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Called when the empty response was not confirmed in time. It is retried as long as this node is the leader.
+    /// Called when the leadership could not be confirmed in time for an empty response. The confirmation is retried as long as
+    /// this node is the leader.
     /// </summary>
     public void Unconfirmed(LeaseWaiter waiter)
     {
@@ -364,8 +372,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Permits stay reserved only while the log shows demand from a worker, so a request is proposed even if no job is available
-    /// for it.
+    /// Renews the reservation of limit permits for a queue's job that needs several. A reservation lasts only while the log shows
+    /// demand from a worker, so a waiting request is proposed even if no job is available for it.
     /// </summary>
     private void RenewReservation(WaitingQueue queue)
     {
@@ -433,7 +441,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Proposes the requests whose pull-ahead window now includes a job. The next scan resumes where this one stopped.
+    /// Proposes the requests that accept jobs before their due time, if a job is now due soon enough for them. The next scan
+    /// resumes where this one stopped.
     /// </summary>
     private void ScanPullAhead()
     {
@@ -480,7 +489,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Adds the command to the next entry. It is dropped if the term has changed, because the request then registers again.
+    /// Adds the lease command to the next log entry. It is dropped if the term has changed, because the origin node then resends
+    /// the request.
     /// </summary>
     private void Propose(LeaseWaiter waiter, Term term)
     {
@@ -502,7 +512,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private bool CanLease(LeaseWaiter waiter, WaitingQueue queue, long taken)
     {
-        // The state's time is that of its last entry, but the pull-ahead horizon advances with the clock.
+        // The state's time is that of its last entry, so add the time since then to how far ahead the request accepts jobs.
         long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, _clock!.NowMs - apply.Store.LastTimestampMs);
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
@@ -532,7 +542,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
     }
 
-    /// <summary>Delays an expired request if another shard is about to lend permits for its jobs.</summary>
+    /// <summary>
+    /// Extends the wait of an expired request if another shard is about to lend the limit permits that its jobs need. Returns
+    /// whether it did.
+    /// </summary>
     private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
     {
         if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds)

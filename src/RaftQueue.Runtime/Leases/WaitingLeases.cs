@@ -11,7 +11,10 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class WaitingLeases(NodeShared node)
 {
-    /// <summary>Enough for a few thousand requests per node. Further requests are omitted.</summary>
+    /// <summary>
+    /// The size limit for one node's list of waiting lease requests. It is enough for a few thousand, and further requests are
+    /// omitted.
+    /// </summary>
     private const int MaxBytes = 256 * 1024;
 
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<ReadOnlyMemory<byte>>> _pending = [];

@@ -18,18 +18,18 @@ public enum ClusterChangeResult : byte
     /// <summary>The node is a learner, which cannot lead.</summary>
     IsLearner = 4,
 
-    /// <summary>The node is unresponsive, is lagging or has a full disk.</summary>
+    /// <summary>The node cannot become the leader because it is unresponsive, is lagging or has a full disk.</summary>
     CannotLead = 5,
 
-    /// <summary>Another member has the same id or peer address.</summary>
+    /// <summary>Another member already has the id or peer address of the node to add.</summary>
     IsTaken = 6,
 
     /// <summary>The cluster already has the maximum number of members.</summary>
     TooMany = 7,
 
-    /// <summary>The node is the only voter.</summary>
+    /// <summary>The node cannot be removed because it is the only voter.</summary>
     LastVoter = 8,
 
-    /// <summary>No majority of the remaining voters is reachable.</summary>
+    /// <summary>The node cannot be removed because no majority of the remaining voters is reachable and up to date.</summary>
     NoMajority = 9,
 }

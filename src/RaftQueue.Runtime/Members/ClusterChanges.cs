@@ -73,7 +73,6 @@ internal sealed class ClusterChanges(NodeShared node)
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
     }
 
-    /// <summary>Handles a remote leader's response.</summary>
     public void OnResponse(ulong number, ClusterChangeResult result)
     {
         if (Open().Find(pending => pending.Number == number) is { } open)

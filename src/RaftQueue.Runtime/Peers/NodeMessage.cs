@@ -63,7 +63,6 @@ internal static class NodeMessage
         }
     }
 
-    /// <summary>Handles messages about membership and leadership changes.</summary>
     private static void HandleChange(
         ReplicaLoop loop,
         NodeId peer,

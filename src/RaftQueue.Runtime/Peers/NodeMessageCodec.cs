@@ -8,10 +8,10 @@ namespace RaftQueue.Runtime;
 /// <summary>Encodes and decodes the payloads of <see cref="NodeMessageKind"/> messages. Decoding never throws.</summary>
 internal static class NodeMessageCodec
 {
-    /// <summary>The longest wait that a frame may request: one day.</summary>
+    /// <summary>The longest wait that a forwarded lease request may specify: one day.</summary>
     public const ulong MaxWaitMs = 86_400_000;
 
-    /// <summary>The maximum count of numbers in a message. No more are read from a longer one.</summary>
+    /// <summary>The maximum number of integer fields in a message. Any further ones are ignored.</summary>
     private const int MaxNumbers = 2 * CheckpointRoots.MaxPositions;
 
     /// <summary>Sends a message that consists only of numbers. Returns false if there is no connection. Thread-safe.</summary>
@@ -51,7 +51,10 @@ internal static class NodeMessageCodec
         return numbers[..count];
     }
 
-    /// <summary>Returns the encoded size of a message's number. A rejection reason and a granted flag take one byte.</summary>
+    /// <summary>
+    /// Returns the size in bytes of the integer field at position <paramref name="number"/> in a message. A rejection reason and
+    /// a granted flag take one byte, and all others eight.
+    /// </summary>
     private static int BytesOf(NodeMessageKind kind, int number) =>
         (kind, number) is (NodeMessageKind.Rejected, 0) or (NodeMessageKind.ReadIndexReply, 1) ? 1 : sizeof(ulong);
 }

@@ -3,10 +3,12 @@ namespace RaftQueue.Runtime;
 /// <summary>The first byte of a non-Raft message between nodes. The numeric values are part of the wire format.</summary>
 internal enum NodeMessageKind : byte
 {
-    /// <summary>To the leader: command frames that originate from the sender.</summary>
+    /// <summary>To the leader: commands that the sender's clients submitted, to be appended to the log.</summary>
     Commands = 1,
 
-    /// <summary>To the origin: these requests were not proposed. Payload: reason u8, then request numbers u64.</summary>
+    /// <summary>
+    /// To the node that forwarded requests: they were not proposed. Payload: reason u8, then request numbers u64.
+    /// </summary>
     Rejected = 2,
 
     /// <summary>To the leader: a request to confirm its leadership. Payload: batch u64.</summary>
@@ -21,10 +23,13 @@ internal enum NodeMessageKind : byte
     /// <summary>From the leader: no job became available before the wait expired. Payload: number u64, index i64.</summary>
     LeaseEmpty = 6,
 
-    /// <summary>To the leader: the caller of a lease request has left. Payload: number u64.</summary>
+    /// <summary>To the leader: the client of a lease request is no longer waiting. Payload: request number u64.</summary>
     LeaseCancel = 7,
 
-    /// <summary>To all voters: the sender's state hash at an index. Payload: index i64, hash u64.</summary>
+    /// <summary>
+    /// To all voters: the sender's state hash at an index, which also requests theirs for comparison. Payload: index i64, hash
+    /// u64.
+    /// </summary>
     HashWitness = 8,
 
     /// <summary>To the requester: the sender's state hash at the requested index. Payload: index i64, hash u64.</summary>

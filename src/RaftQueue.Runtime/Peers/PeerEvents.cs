@@ -130,7 +130,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         }
     }
 
-    /// <summary>Rate-limits repeated log messages.</summary>
+    /// <summary>Returns false if the same message was logged within the last 30 seconds.</summary>
     private bool ShouldLog(string reason)
     {
         lock (_gate)

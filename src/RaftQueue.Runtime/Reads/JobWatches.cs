@@ -8,7 +8,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class JobWatches(ShardApply apply, NodeShared node)
 {
-    /// <summary>Reads beyond this limit complete immediately instead of waiting.</summary>
+    /// <summary>The maximum number of reads that wait for jobs. Further reads complete immediately instead of waiting.</summary>
     private const int MaxWatches = 65_536;
     private const long SliceMicroseconds = 5_000;
 
@@ -17,7 +17,6 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     private readonly Queue<PendingJobRead> _finished = new();
     private int _open;
 
-    /// <summary>Returns whether any read is waiting for this job.</summary>
     public bool Has(JobId job) => _byJob.ContainsKey(job);
 
     /// <summary>Returns false if the limit on waiting reads has been reached.</summary>
@@ -34,7 +33,9 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
         return true;
     }
 
-    /// <summary>Removes a read whose caller has left.</summary>
+    /// <summary>
+    /// Stops watching the job for a read whose client is no longer waiting, and completes the read as undecided.
+    /// </summary>
     public void Remove(PendingJobRead read)
     {
         if (read.IsCompleted)

@@ -40,7 +40,8 @@ internal sealed class PendingJobRead(
     }
 
     /// <summary>
-    /// Abandons the read because its caller has left. It completes as undecided, either now or when it would have run.
+    /// Abandons the read because its client is no longer waiting. It completes as undecided, either now or when it would have
+    /// run.
     /// </summary>
     public void CallerLeft(ShardApply apply)
     {
@@ -58,6 +59,6 @@ internal sealed class PendingJobRead(
             Complete(finished);
         else
             CompleteFromBuffer(apply, found);
-        Finished = null; // release it, because this read stays in a list until its deadline
+        Finished = null; // release the result, because this read stays in the deadline queue until its deadline
     }
 }

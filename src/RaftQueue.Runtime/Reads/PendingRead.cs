@@ -15,7 +15,9 @@ internal abstract class PendingRead(ShardId shard, long arrivedMicroseconds)
     /// <summary>Runs the read on the apply loop once the state is recent enough.</summary>
     public abstract void Execute(ShardApply apply);
 
-    /// <summary>Called on any loop if no leader confirmed the read in time or the node is stopping.</summary>
+    /// <summary>
+    /// Ends the read without a result. Called on any loop if no leader confirmed the read in time or the node is stopping.
+    /// </summary>
     public abstract void Undecided();
 
     /// <summary>

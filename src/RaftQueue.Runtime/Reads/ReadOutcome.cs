@@ -12,7 +12,8 @@ public readonly record struct ReadOutcome(bool Decided, bool Found, ShardId Shar
     public bool IsBehind { get; private init; }
 
     /// <summary>
-    /// Whether this node has not yet recovered the state that it previously held, and has no older state either.
+    /// Whether the read failed because this node has no usable state: it has applied nothing yet, or has not recovered the state
+    /// that it lost.
     /// </summary>
     public bool LacksState { get; private init; }
 

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Confirms the linearizable reads of one shard (Raft thesis 6.4). All waiting reads share one round, which a follower requests
-/// from the leader. Owned by the replica loop.
+/// Confirms the linearizable reads of one shard with the ReadIndex protocol (Raft thesis 6.4). All waiting reads share one
+/// heartbeat round, which a follower requests from the leader. Owned by the replica loop.
 /// </summary>
 internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
 {
@@ -16,7 +16,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     private readonly Dictionary<ulong, (NodeId From, ulong Batch)> _remote = [];
     private List<PendingRead> _collecting = [];
 
-    // Contexts never repeat across restarts, because the leader may respond late to a round from an earlier process.
+    // The id of the latest confirmation round. Ids never repeat across restarts, because the leader may respond late to a round
+    // from an earlier process.
     private ulong _lastContext = node.FirstNumber;
     private long _notBefore;
     private ulong _clockContext;
@@ -25,7 +26,9 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
 
     public bool IsIdle => _collecting.Count == 0 && _local.Count == 0;
 
-    /// <summary>Starts a round for all collected reads.</summary>
+    /// <summary>
+    /// Asks the leader, which may be this node, for one read index that covers all reads added since the last request.
+    /// </summary>
     public void Flush(long nowMicroseconds)
     {
         if (_collecting.Count == 0 || nowMicroseconds < _notBefore)
@@ -44,7 +47,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// As the leader, starts a round to sample the clocks of a majority. All of its responses are sent after this call.
+    /// As the leader, starts a heartbeat round in order to get fresh wall clock samples from a majority: every response to the
+    /// round is sent after this call.
     /// </summary>
     public void SampleClocks(long nowMicroseconds)
     {
@@ -54,7 +58,10 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         replica.Raft.RequestRead(_clockContext, nowMicroseconds / 1000);
     }
 
-    /// <summary>Handles a follower's request for a round.</summary>
+    /// <summary>
+    /// Handles a follower's request for a read index by starting a heartbeat round, or rejects it if this node cannot serve as
+    /// the leader.
+    /// </summary>
     public void OnRequest(NodeId from, ulong batch, long nowMicroseconds)
     {
         if (replica.Raft.Role != Role.Leader || replica.CannotServe)
@@ -88,7 +95,10 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         OnResponse(result.Context, result.Granted, result.Index, nowMicroseconds);
     }
 
-    /// <summary>Handles the response of the leader, which may be this node, to one of this node's rounds.</summary>
+    /// <summary>
+    /// Handles the response of the leader, which may be this node, to a read index request. The reads then wait for that index to
+    /// be applied, or are retried if the request was rejected.
+    /// </summary>
     public void OnResponse(ulong context, bool granted, LogIndex index, long nowMicroseconds)
     {
         if (!_local.Remove(context, out ReadBatch? batch))
@@ -103,7 +113,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         _notBefore = nowMicroseconds + RetryMicroseconds;
     }
 
-    /// <summary>Drops a disconnected peer's rounds, because it may reuse their numbers after a restart.</summary>
+    /// <summary>Drops a disconnected peer's read index requests, because it may reuse their ids after a restart.</summary>
     public void RemovePeer(NodeId peer)
     {
         foreach ((ulong context, (NodeId from, _)) in _remote)

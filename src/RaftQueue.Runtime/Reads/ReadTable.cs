@@ -24,14 +24,12 @@ internal sealed class ReadTable(int maxReads)
             return !_isClosed && _reads.Count < maxReads && _reads.Add(read);
     }
 
-    /// <summary>Stops accepting reads.</summary>
     public void Close()
     {
         lock (_gate)
             _isClosed = true;
     }
 
-    /// <summary>Removes a completed read.</summary>
     public void Remove(PendingRead read)
     {
         lock (_gate)

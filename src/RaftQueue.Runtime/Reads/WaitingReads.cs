@@ -66,5 +66,5 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
     }
 }
 
-/// <summary>Reads that share one confirmation round.</summary>
+/// <summary>Reads that share one read index request to the leader, and the time at which it was sent.</summary>
 internal sealed record ReadBatch(List<PendingRead> Reads, long SentMicroseconds);

@@ -96,7 +96,7 @@ internal sealed class CorruptPageTracker(
         /// <summary>The corrupt pages that are waiting for a repair attempt.</summary>
         public HashSet<PageName> Pages { get; } = [];
 
-        /// <summary>The repair in progress. Also read by other threads.</summary>
+        /// <summary>The repair in progress, or null. Other threads read it too.</summary>
         public PageRepair? Running { get; set; }
 
         public long NotBefore { get; set; }

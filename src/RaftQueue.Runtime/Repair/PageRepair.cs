@@ -30,7 +30,9 @@ internal sealed class PageRepair(
 
     public ShardId Shard => shard;
 
-    /// <summary>Whether the repair has ended, successfully or not. This and the next four properties are thread-safe.</summary>
+    /// <summary>
+    /// Whether the repair has ended, successfully or not. Safe to read from any thread, as are the progress counters.
+    /// </summary>
     public bool IsFinished => _isFinished;
 
     /// <summary>The number of pages that are not repaired yet.</summary>
@@ -66,7 +68,8 @@ internal sealed class PageRepair(
         try
         {
             using CheckpointReader? own = files.OpenOwnReader(shard);
-            // pages that changed since then have been rewritten
+            // Skip pages that the newest checkpoint no longer contains, because they have been rewritten since the corruption was
+            // found.
             int kept = _remaining.Count - _remaining.RemoveAll(name => own?.Has(name) != true);
             _open = kept;
             for (int i = 0; i < sources.Length && _remaining.Count > 0; i++)

@@ -58,10 +58,15 @@ internal sealed class ShardTransfer(
     /// <summary>The exception from a bug or a disk failure, if any. Valid after the transfer has ended.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Set once the checkpoint file has been claimed.</summary>
+    /// <summary>
+    /// The installer that receives the fetched pages, or null until the shard's checkpoint file has been claimed.
+    /// </summary>
     public CheckpointInstaller? Installer { get; private set; }
 
-    /// <summary>Sets the minimum index that Raft needs and the peers to try, in order. Called on the replica loop.</summary>
+    /// <summary>
+    /// Sets the minimum checkpoint index that Raft needs and the peers to try, in order, and starts or resumes the transfer.
+    /// Called on the replica loop.
+    /// </summary>
     public void Want(LogIndex atLeast, NodeId[] sources, long nowMicroseconds)
     {
         lock (_gate)
@@ -110,7 +115,7 @@ internal sealed class ShardTransfer(
 
         if (Installer is null && !checkpoints.TryBegin(Shard))
         {
-            // A local checkpoint is queued after this job, or a state is being installed.
+            // The file is claimed by a local checkpoint that is queued after this job, or by an installation, so retry shortly.
             checkpoints.PostLater(this, nowMicroseconds + PollMicroseconds);
             return ILoopBody.Never;
         }
@@ -143,7 +148,6 @@ internal sealed class ShardTransfer(
         }
     }
 
-    /// <summary>Publishes the transfer's progress.</summary>
     public void ReportProgress(string phase, NodeId from)
     {
         InstallProgress progress = Installer!.Progress;
@@ -158,7 +162,6 @@ internal sealed class ShardTransfer(
         );
     }
 
-    /// <summary>Publishes the progress of verifying the local pages.</summary>
     private void ReportVerifyProgress()
     {
         (long needed, long done) = Installer!.Verified;
@@ -221,7 +224,8 @@ internal sealed class ShardTransfer(
     }
 
     /// <summary>
-    /// Releases the file but keeps the published status, which is the only indication of why the node is not catching up.
+    /// Ends the transfer because the disk is full. The published status is kept, because it is the only indication of why the
+    /// node is not catching up.
     /// </summary>
     private void GiveUpWithoutSpace()
     {

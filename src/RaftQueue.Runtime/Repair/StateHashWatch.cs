@@ -15,8 +15,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     private const long ReplayAfterMs = 30_000;
 
     /// <summary>
-    /// The first round runs at startup and the second may be too early for peers that connected since. All peers have reported
-    /// after the third.
+    /// The number of hash comparison rounds after startup before the state may be served to peers. The first round runs at
+    /// startup and the second may be too early for peers that connected since; all peers have reported after the third.
     /// </summary>
     private const int RoundsUntilTrusted = 3;
 
@@ -36,13 +36,14 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         roots.Add(index, root);
         if (shard.Raft.Membership is not { } membership)
             return;
-        // Announce the root before comparing, so that peers learn it even if this node stops as a result.
+        // Announce the checkpoint's root hash before comparing, so that peers learn it even if this node stops as a result.
         AnnounceRoots(shard.Shard, roots, membership);
         CompareRoots(shard);
     }
 
     /// <summary>
-    /// Discards the local roots and the comparison in progress, because a peer's state has replaced the local one.
+    /// Discards this node's checkpoint root hashes and the comparison in progress, because a peer's state has replaced the local
+    /// one.
     /// </summary>
     public void Installed(ShardId shard)
     {
@@ -84,7 +85,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         StopIfDiverged(shard, Evaluate(shard, round), "state hash", index, round.Hash);
     }
 
-    /// <summary>Handles the checkpoint roots that a peer announced. Malformed input is ignored.</summary>
+    /// <summary>
+    /// Records the checkpoint root hashes that a voter announced and compares them with this node's. Malformed input is ignored.
+    /// </summary>
     public void OnRootsReported(ShardReplica shard, NodeId peer, ReadOnlySpan<ulong> reported)
     {
         if (!IsVoter(shard, peer))
@@ -149,8 +152,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Evaluates what is still undecided after all voters had a second to respond. Without responses nothing changes, so a state
-    /// in doubt stays in doubt.
+    /// Ends a round of hash comparison, after the voters had a second to respond, and updates whether the local state is in
+    /// doubt. Without responses nothing changes, so a state in doubt stays in doubt.
     /// </summary>
     private void EndRound(ShardReplica shard, IReadOnlyList<MemberInfo> voters, long nowMs)
     {
@@ -244,8 +247,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Announces the local roots. Learners receive them too, because they must know which of their checkpoints are correct even
-    /// though they do not vote.
+    /// Sends the root hashes of this node's checkpoints to the other members. Learners receive them too, because they must know
+    /// which of their checkpoints are correct even though they do not vote.
     /// </summary>
     private void AnnounceRoots(ShardId shard, CheckpointRoots roots, MembershipRecord membership)
     {
@@ -266,24 +269,27 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 
     private sealed record Round(LogIndex Index, ulong Hash, HashVotes Votes);
 
-    /// <summary>The comparison state of one shard.</summary>
     private sealed class ShardComparison
     {
         public CheckpointRoots Roots { get; } = new();
 
         public Round? Round { get; set; }
 
-        /// <summary>The number of rounds completed since startup.</summary>
+        /// <summary>The number of hash comparison rounds completed since startup.</summary>
         public int Rounds { get; set; }
 
         /// <summary>Whether the last conclusive round of state hashes left the state in doubt.</summary>
         public bool HashDisputed { get; set; }
 
-        /// <summary>The last time at which this node was not in doubt.</summary>
+        /// <summary>
+        /// When the current doubt about the state began: the last time, in monotonic milliseconds, at which the state was not in
+        /// doubt.
+        /// </summary>
         public long DisputedSinceMs { get; set; }
 
         /// <summary>
-        /// Whether a root was disputed in the previous round, when other nodes may still have been writing their checkpoints.
+        /// Whether a checkpoint's root hash was disputed in the previous round. A dispute counts only if it lasts two rounds,
+        /// because other nodes may still be writing their checkpoints.
         /// </summary>
         public bool RootsDisputedBefore { get; set; }
     }

@@ -27,7 +27,9 @@ internal static class BootstrapFile
         files.Disk.SyncDirectory(files.DirectoryOf(shard));
     }
 
-    /// <summary>Returns null if the file is missing or corrupt, in which case all members are queried again.</summary>
+    /// <summary>
+    /// Reads the initial membership. Returns null if the file is missing or corrupt, in which case all members are queried again.
+    /// </summary>
     public static MembershipRecord? Read(CheckpointFiles files, ShardId shard)
     {
         if (!files.Disk.FileExists(PathOf(files, shard)))

@@ -14,7 +14,9 @@ internal sealed class LeaderClock(IClock clock)
     private const long SampleLifeMicroseconds = 10_000_000;
     private const long MaxSlewPercent = 10;
 
-    /// <summary>A clock that is further behind than this is stepped instead of slewed.</summary>
+    /// <summary>
+    /// If the cluster time lags a majority's wall clocks by more than this, it jumps forward instead of being adjusted gradually.
+    /// </summary>
     private const long StepMicroseconds = 2_000_000;
 
     private readonly Dictionary<NodeId, Sample> _samples = [];
@@ -41,8 +43,8 @@ internal sealed class LeaderClock(IClock clock)
         _samples.TryGetValue(peer, out Sample sample) && clock.MonotonicMicroseconds - sample.TakenAt <= SampleLifeMicroseconds;
 
     /// <summary>
-    /// Steps to the median at the start of a leadership, but never to a time before <paramref name="lastStampMs"/>. The votes of
-    /// the majority carried the samples.
+    /// Sets the cluster time to the median of the voters' wall clocks when this node becomes the leader, but never to a time
+    /// before <paramref name="lastStampMs"/>. The clock samples arrived with the votes.
     /// </summary>
     public void Start(long lastStampMs, IReadOnlyList<MemberInfo> voters)
     {
@@ -62,7 +64,8 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>
-    /// Corrects the clock after a majority has responded to a round that started after <see cref="DetectSleep"/>.
+    /// Corrects the cluster time once a majority has reported its wall clocks after a suspected suspension of this machine (see
+    /// <see cref="DetectSleep"/>).
     /// </summary>
     public void OnMajoritySampled(IReadOnlyList<MemberInfo> voters)
     {
@@ -101,7 +104,10 @@ internal sealed class LeaderClock(IClock clock)
 
     private long OwnOffset(long now) => (clock.WallUnixMs * 1000) - now;
 
-    /// <summary>Collects the local offset and the other voters' recent offsets in ascending order.</summary>
+    /// <summary>
+    /// Collects the offsets of this node's wall clock and the other voters' recently sampled ones from the local monotonic clock,
+    /// in ascending order.
+    /// </summary>
     private void Collect(long now, IReadOnlyList<MemberInfo> voters)
     {
         _offsets.Clear();
@@ -115,7 +121,7 @@ internal sealed class LeaderClock(IClock clock)
         _offsets.Sort();
     }
 
-    /// <summary>For an even count, returns the lower of the two middle values.</summary>
+    /// <summary>Returns the median clock offset, or the lower of the two middle values for an even count.</summary>
     private long Median() => _offsets[(_offsets.Count - 1) / 2];
 
     private readonly record struct Sample(long OffsetMicroseconds, long TakenAt);

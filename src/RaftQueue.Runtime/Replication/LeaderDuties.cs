@@ -17,8 +17,12 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private const long CheckpointSpacingMicroseconds = 1_000_000;
     private const long DoubtMicroseconds = 5_000_000;
     private const long MinAgreementWaitMicroseconds = 5_000_000;
-    private const int AgreementWaitFactor = 4; // multiple of this node's checkpoint write time
-    private const int PauseFactor = 2; // multiple of the write time, measured from the start of the write
+
+    // wait for other nodes' checkpoints for up to this multiple of this node's checkpoint write time
+    private const int AgreementWaitFactor = 4;
+
+    // checkpoints count as back to back if they start less than this multiple of the write time apart
+    private const int PauseFactor = 2;
     private const int MaxPinnedSegments = 4;
     private const int UrgentPinnedSegments = 8;
     private const long MaxWorkMicroseconds = 2_500_000;
@@ -53,7 +57,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     /// <summary>Suspends leader balancing for an hour because an operator chose this node as the leader.</summary>
     public void StayLeader(long nowMicroseconds) => _handOverAt = nowMicroseconds + StayMicroseconds;
 
-    /// <summary>Called in every loop iteration while this node is the leader and its term has started.</summary>
+    /// <summary>
+    /// Corrects the cluster time and proposes any tick, settings, schedule or checkpoint command that is due. Called in every
+    /// loop iteration while this node is the leader and its term has started.
+    /// </summary>
     public void Run(long nowMicroseconds)
     {
         if (nowMicroseconds - _correctedAt >= CorrectMicroseconds)
@@ -120,7 +127,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
             ConsiderHandOver(nowMicroseconds, nowMs);
     }
 
-    /// <summary>Transfers leadership to a voter that has the state, after replicating the log to it.</summary>
+    /// <summary>
+    /// Transfers leadership to a healthy voter, because this node has the log but no usable state. The log is replicated to that
+    /// voter first.
+    /// </summary>
     private void TransferToNodeWithState(long nowMs)
     {
         foreach (MemberInfo voter in replica.Raft.Membership!.Voters)
@@ -158,8 +168,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     {
         if (nowMicroseconds - _checkpointAt < CheckpointSpacingMicroseconds)
             return false;
-        // Nodes that disagree serve no requests until a majority or a third node reports its state. A node that skipped the last
-        // position can report at the next one.
+        // Nodes whose states disagree serve no requests until a majority breaks the tie. Request another checkpoint, so that a
+        // node that skipped the last one can report its hash.
         if (replica.IsStateUnconfirmed || replica.OthersDiffer)
             return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
         if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= MaxAgreementWait)
@@ -167,8 +177,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         int pinned = node.Wal.SegmentsPinnedBy(replica.Shard);
         if (pinned <= UrgentPinnedSegments && AwaitsAgreement(nowMicroseconds))
             return false;
-        // Checkpoint more often on a full disk. Changed pages can only use the space freed from the second-newest checkpoint, and
-        // the log only that of its released segments.
+        // Checkpoint more often on a full disk, because the only space available for changed pages and the log is what the next
+        // checkpoint frees.
         bool isAnyFull = node.IsDiskFull || replica.Raft.IsAnyFull;
         if (pinned > (isAnyFull ? 1 : MaxPinnedSegments))
             return true;
@@ -178,10 +188,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     }
 
     /// <summary>
-    /// Returns whether to delay the next checkpoint position. A node that is still writing skips a position and would have twice
-    /// as much to replay after a crash. If the next position were proposed before a majority has this one, the nodes might never
-    /// share a checkpoint, and the log is truncated only up to one that a majority has. The wait is bounded because some nodes
-    /// may have skipped this position or be down.
+    /// Returns whether to delay the next checkpoint because other nodes are still writing the previous one. Such a node would
+    /// skip the next checkpoint and have twice as much to replay after a crash. The nodes might then never share a checkpoint,
+    /// and the log is truncated only up to one that a majority has. The wait is bounded because some nodes may have skipped the
+    /// previous checkpoint or be down.
     /// </summary>
     private bool AwaitsAgreement(long nowMicroseconds)
     {
@@ -192,7 +202,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         return replica.CheckpointOfAll < proposed && waited < AgreementWaitFactor * replica.Link.Checkpoint.Microseconds;
     }
 
-    /// <summary>The maximum time that the next position waits for a majority to have the previous one, in microseconds.</summary>
+    /// <summary>
+    /// The maximum time that the next checkpoint waits for a majority to have the previous one, in microseconds.
+    /// </summary>
     private long MaxAgreementWait =>
         Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
 

@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 internal sealed class OutboxDuty(ShardReplica replica)
 {
     private const int MaxBatchMessages = JobLimits.MaxMessagesInFlight;
-    private const int MaxBatchBytes = 1 << 20; // the last job may exceed this
+    private const int MaxBatchBytes = 1 << 20; // the last message of a batch may exceed this limit
     private const long RetryMicroseconds = 1_000_000;
 
     private int _inFlight;
@@ -28,13 +28,17 @@ internal sealed class OutboxDuty(ShardReplica replica)
         _index = LogIndex.Zero;
     }
 
-    /// <summary>Called in every loop iteration while this node is the leader.</summary>
+    /// <summary>
+    /// Starts to deliver the next batch of messages to other shards, unless one is in flight. Called in every loop iteration
+    /// while this node is the leader.
+    /// </summary>
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
         if (!applied.HasMessages || _inFlight > 0 || _index > applied.Index || nowMicroseconds < _notBefore)
             return;
-        // During a pause the shard would reject the confirmations, and the same messages would be sent repeatedly.
+        // While a backup has paused delivery, the shard would reject the delivery confirmations, and the same messages would be
+        // sent repeatedly.
         if (replica.NextStampMs() < applied.DeliveryPausedUntilMs)
             return;
         _inFlight = 1;
@@ -45,7 +49,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
         });
     }
 
-    /// <summary>Returns the next batch of messages. Runs on the apply loop.</summary>
+    /// <summary>Returns the next batch of messages for other shards, limited in count and size. Runs on the apply loop.</summary>
     private static List<ShardMessage> NextBatch(JobStore store)
     {
         var messages = new List<ShardMessage>();

@@ -43,7 +43,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public StateHashWatch Hashes { get; set; } = null!;
 
-    /// <summary>Set while the node is stopping.</summary>
+    /// <summary>The graceful stop in progress, or null unless the node is stopping.</summary>
     public NodeStop? Stopping { get; private set; }
 
     public IReadOnlyList<ShardReplica> Shards => _shards;
@@ -52,7 +52,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void Use(ShardReplica[] shards)
     {
         _shards = shards;
-        // Handshakes report whether this node is blank and may happen before the first iteration.
+        // Publish the membership now, because a handshake may happen before the first iteration and reports whether this node is
+        // a member yet.
         Publish();
     }
 
@@ -62,8 +63,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public Incarnation? IncarnationOf(NodeId peer) => Peers.HandshakeOf(peer)?.Incarnation;
 
     /// <summary>
-    /// Whether any shard's local membership lists this node's incarnation. False on a first start, and for a wiped node that has
-    /// not been swapped in yet, regardless of the entries it has received. Thread-safe.
+    /// Whether any shard's local membership lists this node's incarnation. False on a first start, and after the data directory
+    /// was wiped until the leader has added the new incarnation, regardless of the entries received. Thread-safe.
     /// </summary>
     public bool IsListedAsMember =>
         Array.Exists(_shards, shard => shard.Link.View.Membership?.Contains(node.Self, node.Incarnation) == true);
@@ -107,15 +108,15 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Handle?.RunInline();
     }
 
-    /// <summary>Called on the log loop.</summary>
+    /// <summary>Reports to Raft that the log is durable through this entry. Called on the log loop.</summary>
     public void Persisted(ShardId shard, LogIndex index, Term term) =>
         PostInBatch(now => Shard(shard).Raft.Persisted(index, term, now / 1000));
 
-    /// <summary>Called on the log loop.</summary>
+    /// <summary>Reports to Raft that its term and vote are durable. Called on the log loop.</summary>
     public void HardStatePersisted(ShardId shard, HardState state) =>
         Post(now => Shard(shard).Raft.HardStatePersisted(state, now / 1000));
 
-    /// <summary>Called on the log loop.</summary>
+    /// <summary>Logs that the log disk has become full or has space again. Called on the log loop.</summary>
     public void DiskFullChanged(bool full)
     {
         if (full)
@@ -135,9 +136,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void MembershipChanged() => _membershipChanged = true;
 
     /// <summary>
-    /// Lets the leader swap in a wiped node, which is a blank node whose incarnation is not in the shard's membership. The same
-    /// applies if another shard has already accepted the incarnation, so that the node is no longer blank but is still missing
-    /// here.
+    /// Lets the leader replace a member's old incarnation with the one in its handshake, after the member's data directory was
+    /// wiped. This applies if the peer reports that it is blank, or if another shard has already accepted the new incarnation.
     /// </summary>
     public void NoticeIncarnation(NodeId peer, Handshake theirs, long nowMicroseconds)
     {
@@ -207,8 +207,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// Swaps in a wiped node whose membership entry is in a log that diverges from the leader's, so that the entry is or will be
-    /// lost. The node's log cannot be corrected before the swap, because responses from an unknown incarnation are ignored.
+    /// On the leader, handles a peer's report of the membership entry that lists its new incarnation. If that entry is not in the
+    /// leader's log, it is or will be lost, so the leader adds the incarnation again. The peer's log cannot be corrected before
+    /// that, because responses from an unknown incarnation are ignored.
     /// </summary>
     public void OnMembershipClaim(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
@@ -228,8 +229,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// Sends the leaders the information that <see cref="OnMembershipClaim"/> needs. This is repeated because frames can be lost
-    /// and leaders change.
+    /// Reports to each shard's leader which membership entry lists this node, until that entry is known to be committed (see
+    /// <see cref="OnMembershipClaim"/>). As the leader, notifies removed nodes. This is repeated because frames can be lost and
+    /// leaders change.
     /// </summary>
     private void AnnounceMembership(long now)
     {
@@ -256,7 +258,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// Uses the addresses that the peer advertises, except for a joining node, whose addresses were given by the operator.
+    /// Returns the member record for a peer's new incarnation. It uses the addresses that the peer advertises, except for a
+    /// joining node, whose addresses were given by the operator.
     /// </summary>
     private static MemberInfo InfoOf(Handshake theirs, MemberInfo? known) =>
         known is not null && (known.Incarnation == ClusterChangeStep.PlaceholderIncarnation || theirs.PeerAddress.Length == 0)

@@ -15,7 +15,7 @@ internal sealed class ShardLink
     private long _fetchedBytes;
     private long _repairedPages;
 
-    /// <summary>Written by the apply loop after each slice.</summary>
+    /// <summary>The status of the applied state. Written by the apply loop after each slice.</summary>
     public AppliedView Applied
     {
         get => _applied;
@@ -38,7 +38,7 @@ internal sealed class ShardLink
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Written by the replica loop.</summary>
+    /// <summary>The shard's consensus status. Written by the replica loop.</summary>
     public ShardView View
     {
         get => _view;
@@ -70,7 +70,7 @@ internal sealed class ShardLink
             RepairedPages = Interlocked.Read(ref _repairedPages),
         };
 
-    /// <summary>Records a written checkpoint. Called on the checkpoint loop.</summary>
+    /// <summary>Records the statistics of the checkpoint that was just written. Called on the checkpoint loop.</summary>
     public void CheckpointWritten(LogIndex index, long microseconds, long bytes, long fileBytes) =>
         _checkpoint = new CheckpointStatus(index, microseconds, bytes, fileBytes, 0, 0, 0);
 
@@ -114,7 +114,8 @@ internal sealed record AppliedView(
     public long DeliveryPausedUntilMs { get; init; }
 
     /// <summary>
-    /// The index of the newest checkpoint that this node started to write. <see cref="CheckpointIndex"/> may have been skipped.
+    /// The index of the newest checkpoint that this node started to write. It is lower than <see cref="CheckpointIndex"/> if the
+    /// node skipped that checkpoint.
     /// </summary>
     public LogIndex StartedCheckpointIndex { get; init; }
 }

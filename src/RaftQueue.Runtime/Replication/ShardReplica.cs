@@ -23,7 +23,8 @@ internal sealed class ShardReplica
     private const long HangTimeouts = 4;
 
     /// <summary>
-    /// How long a new leader waits for clock samples from connected voters. It does not wait if all of them voted.
+    /// How long a new leader waits for wall clock samples from connected voters. It does not wait if all of them voted, because
+    /// votes carry samples.
     /// </summary>
     private const long ClockWaitMicroseconds = 20_000;
 
@@ -110,7 +111,7 @@ internal sealed class ShardReplica
     /// <summary>Whether this node is the leader and too few voters have disk space for new work.</summary>
     public bool VotersAreFull { get; private set; }
 
-    /// <summary>This node's newest checkpoint that a majority is known to have had.</summary>
+    /// <summary>The index of this node's newest checkpoint whose root hash a majority has confirmed.</summary>
     public LogIndex AgreedCheckpoint { get; set; }
 
     /// <summary>
@@ -120,15 +121,18 @@ internal sealed class ShardReplica
     public LogIndex CheckpointOfAll { get; set; }
 
     /// <summary>
-    /// The nodes that connected since the last checkpoint position was proposed. Such a node has usually just started and skips
-    /// positions that were committed earlier.
+    /// The nodes that connected since the last checkpoint was proposed. The leader does not wait for them to write it, because
+    /// such a node has usually just started and skips checkpoints that were committed earlier.
     /// </summary>
     public HashSet<NodeId> SkipsCheckpoint { get; } = [];
 
-    /// <summary>Whether other voters disagree about a checkpoint position that this node skipped.</summary>
+    /// <summary>Whether other voters reported different root hashes for a checkpoint that this node skipped.</summary>
     public bool OthersDiffer { get; set; }
 
-    /// <summary>See <see cref="CheckpointRoots.IsUndecidedElsewhere"/>.</summary>
+    /// <summary>
+    /// Whether voters reported a checkpoint that this node skipped and on which no majority agrees, so that a new checkpoint is
+    /// needed. See <see cref="CheckpointRoots.IsUndecidedElsewhere"/>.
+    /// </summary>
     public bool IsOpenElsewhere { get; set; }
 
     /// <summary>The size of the entries written since the last checkpoint position that this node applied.</summary>
@@ -182,7 +186,9 @@ internal sealed class ShardReplica
         return Math.Min(Math.Min(deadline, Proposals.NextDeadline(nowMicroseconds)), _duties.NextDeadline(nowMicroseconds));
     }
 
-    /// <summary>Marks the state as missing (see <see cref="ShardOpening.StateNeeded"/>). Called before the loop starts.</summary>
+    /// <summary>
+    /// Marks the state as missing until a peer's checkpoint at or after this index is installed. Called before the loop starts.
+    /// </summary>
     public void AwaitState(LogIndex index)
     {
         _stateNeeded = index;
@@ -228,7 +234,8 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// Sets whether the local state is in doubt. Requests that are waiting for a state in doubt are not served from it.
+    /// Sets whether the local state is in doubt because it differs from another voter's. If it is, a leader steps down, and
+    /// waiting requests are not served from that state.
     /// </summary>
     public void SetInDoubt(bool inDoubt, long nowMicroseconds)
     {
@@ -271,7 +278,8 @@ internal sealed class ShardReplica
     public void StayLeader(long nowMicroseconds) => _duties.StayLeader(nowMicroseconds);
 
     /// <summary>
-    /// Switches to a fetched checkpoint that is durable and loaded. The log continues after it first, and then the apply loop.
+    /// Switches to a checkpoint fetched from a peer, which must be durable and loaded. Raft and the log switch first, and the
+    /// apply loop last.
     /// </summary>
     public void Install(CheckpointInfo info, ShardState state, long nowMicroseconds)
     {
@@ -357,8 +365,8 @@ internal sealed class ShardReplica
 
         if (Raft.WantsTermStart)
         {
-            // The log may have accepted no entries since the clock started. Nothing in this term has a timestamp yet, so another
-            // step is harmless now, whereas a later one would fall between the first two entries.
+            // Set the clock again, because time may have passed while the log accepted no entries. A clock jump is harmless now,
+            // before the term's first timestamp, whereas a later one would fall between the first two entries.
             Clock.Start(LastStampMs, Raft.Membership!.Voters);
             Raft.Propose(LogEntry.TermStart(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs()), nowMicroseconds / 1000);
         }
@@ -404,8 +412,8 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// Returns false while a machine that may have been suspended samples its peers' clocks. A delay measured from before the
-    /// suspension would expire with the clock step that follows.
+    /// Returns false if this machine may have been suspended, and then requests fresh clock samples from the peers. No entries
+    /// are stamped meanwhile, because delays computed from the stale time would expire early when the clock jumps forward.
     /// </summary>
     private bool IsClockTrusted(long nowMicroseconds)
     {
@@ -420,8 +428,8 @@ internal sealed class ShardReplica
         );
 
     /// <summary>
-    /// Lowers the index that a state must reach after it started empty. A log that had uncommitted entries may never regain its
-    /// former length, so it is sufficient that the entire current log is committed.
+    /// Lowers the index that a node that lost its state must apply before it serves requests again. A log that had uncommitted
+    /// entries may never regain its former length, so it is sufficient that the entire current log is committed.
     /// </summary>
     private void UpdateRecoveryTarget()
     {

@@ -13,7 +13,6 @@ internal static class CommandBodies
     public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) =>
         Write(writer => SettingsCommand.Write(writer, settings));
 
-    /// <summary>Returns the bytes that <paramref name="write"/> produces.</summary>
     public static ReadOnlyMemory<byte> Write(Action<MessagePackWriter> write)
     {
         using var buffer = new PooledBuffer();

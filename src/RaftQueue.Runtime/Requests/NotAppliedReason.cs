@@ -8,7 +8,7 @@ public enum NotAppliedReason
     /// <summary>No leader was found in time.</summary>
     NoLeader,
 
-    /// <summary>Too many requests are in flight.</summary>
+    /// <summary>Too many requests are in flight, or the log cannot keep up with them.</summary>
     Overloaded,
 
     /// <summary>The leader's log disk has only its reserved space left.</summary>

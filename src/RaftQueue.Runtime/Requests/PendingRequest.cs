@@ -23,7 +23,10 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// </summary>
     public required ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>Whether the command finishes existing work and is therefore admitted when new work is rejected.</summary>
+    /// <summary>
+    /// Whether the command finishes existing work, such as acknowledging a job, and is therefore admitted when new work is
+    /// rejected.
+    /// </summary>
     public bool IsFinishing => Type.IsFinishing();
 
     /// <summary>
@@ -46,11 +49,12 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public required long DeadlineMicroseconds { get; init; }
 
     /// <summary>
-    /// The number of copies that may be in transit to a leader or in its log. Zero means that there is definitely none.
+    /// The number of times the request was sent or proposed and may still be in transit to a leader or in its log. Zero means
+    /// that it is definitely in no log.
     /// </summary>
     public int Copies { get; private set; }
 
-    /// <summary>The node that the latest copy was sent to.</summary>
+    /// <summary>The node to which the request was last sent.</summary>
     public NodeId SentTo { get; private set; }
 
     /// <summary>For lease requests, whether the request was resent after its wait expired without a response.</summary>
@@ -62,8 +66,8 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public bool Refused { get; set; }
 
     /// <summary>
-    /// Records that a copy was sent. A resend to the same leader also counts, because the first copy may be in its log even if it
-    /// rejects the second.
+    /// Records that the request was sent to a leader. A resend to the same leader also counts, because the first copy may be in
+    /// its log even if it rejects the second.
     /// </summary>
     public void Sent(NodeId to)
     {
@@ -71,7 +75,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
         SentTo = to;
     }
 
-    /// <summary>Records that the only copy is known not to be in any log.</summary>
+    /// <summary>Records that the request was sent only once and rejected, so it is known not to be in any log.</summary>
     public void MarkNotProposed() => Copies = 0;
 
     /// <summary>Completes with the outcome. Must be read before the request is passed to another thread.</summary>

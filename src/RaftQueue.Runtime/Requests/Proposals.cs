@@ -32,8 +32,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private long _batchDeadline;
 
     /// <summary>
-    /// The latest time until which a small command would be batched while waiting for a commit, or 0 if it would not wait, as of
-    /// the loop's last iteration. Thread-safe.
+    /// The monotonic time until which small commands are collected into one entry while the previous entry commits, or 0 if they
+    /// are proposed immediately, as of the loop's last iteration. Thread-safe.
     /// </summary>
     public long BatchDeadlineMicroseconds => Volatile.Read(ref _batchDeadline);
 
@@ -41,7 +41,6 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
 
     public int Count => _waiting.Count;
 
-    /// <summary>Adds a request from one of this node's clients.</summary>
     public void Add(PendingRequest request) =>
         Add(new WaitingCommand(request.Type, node.Incarnation, node.Self, request.Number, request.Body, request));
 
@@ -149,7 +148,6 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         _waitingBytes = 0;
     }
 
-    /// <summary>Notifies a node that its request was not proposed.</summary>
     public void Reject(NodeId to, NotAppliedReason reason, ulong number) =>
         NodeMessageCodec.Send(node, to, replica.Shard, NodeMessageKind.Rejected, (ulong)reason, number);
 

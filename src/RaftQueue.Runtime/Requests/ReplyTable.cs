@@ -6,12 +6,15 @@ namespace RaftQueue.Runtime;
 /// <summary>This node's open requests by shard and request number, bounded in count and size. Thread-safe.</summary>
 internal sealed class ReplyTable(int maxRequests, long maxBytes)
 {
-    /// <summary>Requests that finish work are admitted up to this multiple of the limit for new work.</summary>
+    /// <summary>
+    /// Requests that finish existing work, such as acknowledgments, are admitted up to this multiple of the request limit for new
+    /// work.
+    /// </summary>
     public const int FinishingFactor = 2;
 
     /// <summary>
-    /// The extra bytes allowed for requests that finish work, capped at the limit for new work. Enough for two of the largest
-    /// requests.
+    /// The extra bytes allowed for requests that finish existing work, such as acknowledgments, capped at the limit for new work.
+    /// It is enough for two of the largest requests.
     /// </summary>
     private const long FinishingBytes = 16L * 1024 * 1024;
 

@@ -9,7 +9,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
 {
-    /// <summary>The buffer is trimmed to this size after use, because every shard has one.</summary>
+    /// <summary>The encoding buffer is trimmed to this size after use, because every shard has one.</summary>
     private const int KeptBytes = 256 * 1024;
 
     private readonly List<PendingRequest> _requests = [];

@@ -51,7 +51,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             : NotAppliedReason.Overloaded;
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
-        // a lease request goes to the apply loop first
+        // A lease request is not batched, because it goes to the apply loop first. Neither is a large command.
         else if (request.IsLease || body.Length > ShortBodyBytes)
             replica.Loop.Post(at => Route(sent, at));
         else
@@ -145,7 +145,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>Takes back a local request that was queued but not proposed or sent.</summary>
+    /// <summary>
+    /// Requeues a local request that could not be proposed or sent, so that <see cref="Retry"/> routes it again.
+    /// </summary>
     public void Return(PendingRequest request) => _unsent.Add(request);
 
     /// <summary>Handles a node's notice that it did not propose a request.</summary>
@@ -156,7 +158,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         bool onlyCopy = request.Copies == 1;
         if (onlyCopy)
             request.MarkNotProposed();
-        // While another copy may be in flight the outcome is not definite, so the request is resent.
+        // If the request was sent more than once, another copy may still be applied, so the rejection is not final and the
+        // request is resent.
         if (onlyCopy && reason is not NotAppliedReason.NoLeader)
             Refuse(request, reason);
         else
@@ -195,7 +198,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
                 && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000
             )
             {
-                // There may be no leader left if all nodes stop at the same time.
+                // This node is stopping, and no leader may be left to respond if all nodes stop at the same time.
                 if (_endsWaits)
                     CompleteAsUnknown(request);
                 else if (!request.WasResent)
@@ -222,8 +225,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Cancels a lease request whose caller has left. Jobs that are still granted to it are revoked when the grant is applied
-    /// here, or are kept for a retry with its idempotency key.
+    /// Cancels a lease request whose client is no longer waiting. Jobs that are still granted to it are revoked when the grant is
+    /// applied here, or are kept for a retry with its idempotency key.
     /// </summary>
     private void CancelLease(PendingRequest request)
     {

@@ -22,7 +22,9 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     private long _notBefore;
     private LogIndex _index;
 
-    /// <summary>Stops waiting for the proposals of earlier terms.</summary>
+    /// <summary>
+    /// Resets the duty for a new term: discards computed schedule times and stops waiting for earlier proposals.
+    /// </summary>
     public void TermStarted()
     {
         _times = null;
@@ -30,7 +32,10 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         _index = LogIndex.Zero;
     }
 
-    /// <summary>Called in every loop iteration while this node is the leader.</summary>
+    /// <summary>
+    /// Proposes the schedule times that have been computed, or starts to compute them if a schedule needs more. Called in every
+    /// loop iteration while this node is the leader.
+    /// </summary>
     public void Run(long nowMicroseconds)
     {
         AppliedView applied = replica.Link.Applied;
@@ -60,7 +65,10 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
             _notBefore = nowMicroseconds + RetryMicroseconds;
     }
 
-    /// <summary>Returns the command body, or null if no times could be computed. Runs on the apply loop.</summary>
+    /// <summary>
+    /// Returns the body of a command with the next times of the schedules that need them, or null if none could be computed. Runs
+    /// on the apply loop.
+    /// </summary>
     private byte[]? Compute(JobStore store, long nowMs)
     {
         using var items = new PooledBuffer();

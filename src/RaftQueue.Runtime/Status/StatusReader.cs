@@ -26,8 +26,8 @@ internal static class StatusReader
         ShardLink link = shard.Link;
         AppliedView applied = link.Applied;
         ShardView view = link.View;
-        // The view is only refreshed periodically. Correct for that: applied entries are committed, and committed entries are in
-        // the log.
+        // The consensus view is refreshed only periodically and may be stale, so raise its indexes: applied entries are
+        // committed, and committed entries are in the log.
         LogIndex committed = LogIndex.Max(view.CommitIndex, applied.Index);
         LogIndex last = LogIndex.Max(view.LastIndex, committed);
         var members = new List<MemberStatus>();

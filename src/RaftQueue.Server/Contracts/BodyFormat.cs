@@ -1,6 +1,5 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The formats of request and response bodies.</summary>
 public enum BodyFormat
 {
     Json,

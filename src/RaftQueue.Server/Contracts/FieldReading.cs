@@ -1,9 +1,9 @@
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Helpers that read one member's value, or record an error that states the allowed values and skip it. A null value counts as
-/// absent. Errors are reported at the member <c>name</c> under the current path of <see cref="RequestErrors"/>, or at that path
-/// itself if <c>name</c> is null.
+/// Helpers that read and validate the value of one JSON member. An invalid value is skipped and recorded in
+/// <see cref="RequestErrors"/> with a message that states the allowed values. A null value counts as absent. The <c>name</c>
+/// parameter is the member to report the error at; null means the parser's current path.
 /// </summary>
 public static class FieldReading
 {
@@ -95,7 +95,10 @@ public static class FieldReading
         return isTime ? null : "Must be an RFC 3339 time, such as 2026-01-31T12:00:00Z or 2026-01-31T13:00:00.500+01:00.";
     }
 
-    /// <summary>Reads one of the given words and returns its index, or null if the value is null or invalid.</summary>
+    /// <summary>
+    /// Reads a string that must be one of <paramref name="words"/> and returns its index, or null if the value is null or
+    /// invalid.
+    /// </summary>
     public static int? Choice(scoped ref ValueReader reader, RequestErrors errors, string? name, Fields words)
     {
         if (!TryTakeText(ref reader, errors, name, out ReadOnlySpan<byte> text))

@@ -15,7 +15,9 @@ public sealed class Fields
     private readonly byte[][] _utf8;
     private readonly int[][] _byLength = new int[MaxLength + 1][];
 
-    /// <param name="names">The names, which are numbered 0 to 62 in this order.</param>
+    /// <summary>
+    /// Creates a set of at most 63 names. The position of each name is the index that <see cref="Find"/> returns for it.
+    /// </summary>
     public Fields(params string[] names)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(names.Length, 63);
@@ -27,7 +29,7 @@ public sealed class Fields
         }
     }
 
-    /// <summary>Text that error messages include before the list of names.</summary>
+    /// <summary>Optional advice that error messages show before the list of allowed names.</summary>
     public string? Remark { get; init; }
 
     /// <summary>The error message for an unknown member.</summary>

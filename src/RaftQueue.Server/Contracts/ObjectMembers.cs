@@ -9,10 +9,12 @@ public struct ObjectMembers(Fields fields, RequestErrors errors, bool isNested, 
     private int _left = left;
     private ulong _seen;
 
-    /// <summary>The number of known members seen so far.</summary>
+    /// <summary>The number of distinct allowed members that the iteration has passed so far.</summary>
     public readonly int Count => (int)ulong.PopCount(_seen);
 
-    /// <summary>Returns whether this member has been seen.</summary>
+    /// <summary>
+    /// Returns whether the iteration has passed a member with this name, which must be one of the allowed names.
+    /// </summary>
     public readonly bool Has(ReadOnlySpan<byte> name) => (_seen & (1UL << fields.Find(name))) != 0;
 
     /// <summary>

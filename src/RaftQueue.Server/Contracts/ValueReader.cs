@@ -20,7 +20,10 @@ public ref struct ValueReader
     private Utf8JsonReader _json;
     private MessagePackReader _pack;
 
-    /// <summary>JSON text must have passed <see cref="TextRules.Check"/>.</summary>
+    /// <summary>
+    /// Creates a reader that is positioned at the body's top-level value. A JSON body must already have passed
+    /// <see cref="TextRules.Check"/>.
+    /// </summary>
     public ValueReader(ReadOnlySpan<byte> body, BodyFormat format)
     {
         _body = body;
@@ -41,7 +44,6 @@ public ref struct ValueReader
 
     public readonly BodyFormat Format => _isPack ? BodyFormat.MessagePack : BodyFormat.Json;
 
-    /// <summary>The type of the current value.</summary>
     public readonly ValueKind Kind =>
         !_isPack ? JsonKind(_json.TokenType)
         : IsUndefined ? ValueKind.Null
@@ -144,7 +146,10 @@ public ref struct ValueReader
         return _json.TokenType == JsonTokenType.Number && _json.TryGetInt64(out value);
     }
 
-    /// <summary>MessagePack libraries for JavaScript write integers of more than 32 bits as floats.</summary>
+    /// <summary>
+    /// Reads a float that holds an exact integer outside the 32-bit range, because MessagePack libraries for JavaScript encode
+    /// such integers as floats.
+    /// </summary>
     private bool TryTakeLongFloat(out long value)
     {
         MessagePackReader before = _pack;
@@ -233,7 +238,6 @@ public ref struct ValueReader
         return _body[start..(_isPack ? ahead._pack.Position : (int)ahead._json.BytesConsumed)];
     }
 
-    /// <summary>Skips the current value.</summary>
     public void Skip()
     {
         if (!_isPack)

@@ -9,7 +9,10 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/queues/{queue}/dead/reasons</c>, and <c>GET /v1/dead/reasons</c> for all queues.</summary>
+/// <summary>
+/// <c>GET /v1/queues/{queue}/dead/reasons</c>, and <c>GET /v1/dead/reasons</c> for all queues: the number of dead jobs, grouped
+/// by error or reason.
+/// </summary>
 internal static class DeadReasonsEndpoint
 {
     private static readonly string[] Criteria =

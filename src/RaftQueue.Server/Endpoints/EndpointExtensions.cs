@@ -22,7 +22,6 @@ internal static class EndpointExtensions
         RequestDelegate handler
     ) => routes.MapMethods(address, Methods, handler);
 
-    /// <summary>Reads a resource that is embedded in this assembly.</summary>
     public static byte[] ReadResource(string name)
     {
         using Stream stream = typeof(EndpointExtensions).Assembly.GetManifestResourceStream(name)!;
@@ -32,8 +31,8 @@ internal static class EndpointExtensions
     }
 
     /// <summary>
-    /// Returns the problem for the first undecided read. If all were decided, puts their log positions in the response header and
-    /// returns null. The caller must handle reads that found nothing.
+    /// Checks the reads that a request made. If a shard could not serve its read, returns the problem for the first such read.
+    /// Otherwise, puts the log positions of the reads in the response header and returns null, even if they found nothing.
     /// </summary>
     public static Problem? MarkRead(this RequestContext context, params ReadOutcome[] reads)
     {

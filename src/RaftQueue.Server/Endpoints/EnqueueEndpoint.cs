@@ -10,7 +10,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /v1/queues/{queue}/jobs</c>.</summary>
+/// <summary><c>POST /v1/queues/{queue}/jobs</c>: enqueues one job or a batch.</summary>
 internal static class EnqueueEndpoint
 {
     private const int TraceParentLength = 55;
@@ -40,8 +40,8 @@ internal static class EnqueueEndpoint
             return undecided;
         if (missing.Count > 0)
         {
-            // Let the command be rejected for the missing jobs instead of rejecting the request here. It may be a retry of a
-            // successful request, or its unique key may be held.
+            // Submit the command with placeholders for the missing dependencies instead of rejecting the request here. Only the
+            // shard knows whether the request is a retry of a successful one or a duplicate of an existing unique job.
             context.Parse(
                 new EnqueueRequest(
                     context.Server.Limits,

@@ -8,13 +8,16 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Builds the problems for enqueues that are rejected because of other jobs, with one error per offending job.</summary>
+/// <summary>
+/// Builds the problems for enqueues that are rejected for a unique key conflict or a missing dependency, with one error per
+/// offending job.
+/// </summary>
 internal static class EnqueueRefusals
 {
     /// <summary>
-    /// Holds the dependencies that are in other shards, because the enqueue command knows only its own shard's jobs. Adds those
-    /// that do not exist to <paramref name="missing"/>, with the index of their dependent. Returns null unless a shard did not
-    /// respond.
+    /// Asks other shards to retain the jobs that this request depends on, because the enqueue command can check only its own
+    /// shard. Adds jobs that do not exist to <paramref name="missing"/>, each with the index of the job that depends on it.
+    /// Returns a problem if a shard did not respond, and otherwise null.
     /// </summary>
     public static async Task<Problem?> FindMissingAsync(
         RequestContext context,
@@ -30,14 +33,14 @@ internal static class EnqueueRefusals
             select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
         ];
         var ids = new HashSet<JobId>();
-        // Regardless of the hold's outcome, the enqueue itself has not been submitted.
+        // Report "not applied" even if the outcome of the hold is unknown, because the enqueue itself has not been submitted.
         if (await context.Server.Dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
             return Outcomes.NotApplied(failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader);
         missing.AddRange(others.Where(one => ids.Contains(one.Id)));
         return null;
     }
 
-    /// <summary>Returns the problem for an applied command, or null if it was not rejected.</summary>
+    /// <summary>Returns the problem for an enqueue that the state machine rejected, or null if it succeeded.</summary>
     public static Problem? Of(bool isSingle, CommandOutcome outcome, List<(int Job, JobId Id)> missing)
     {
         if (outcome.Code is not (ResultCode.UniqueConflict or ResultCode.JobNotFound))

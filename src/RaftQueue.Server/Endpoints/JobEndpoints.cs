@@ -92,7 +92,9 @@ internal static class JobEndpoints
             .ConfigureAwait(false);
     }
 
-    /// <summary>The cursor is the position in <c>dependsOn</c> at which the page begins.</summary>
+    /// <summary>
+    /// Returns one page of a job's dependencies. The cursor is the position in <c>dependsOn</c> at which the page begins.
+    /// </summary>
     private static async Task<Problem?> ListDependenciesAsync(RequestContext context)
     {
         var query = new QueryParameters(context.Http.Request);
@@ -119,7 +121,7 @@ internal static class JobEndpoints
     {
         shard = default;
         id = default;
-        // a DELETE has no body, so the query was not checked when reading one
+        // Query parameters are normally rejected when the body is read, but a DELETE has no body.
         if (context.RefuseQuery() is { } unknown)
             return unknown;
         if (TryReadVersion(context.Http.Request, out long? version) is { } problem)

@@ -36,7 +36,6 @@ internal static class JobListing
         return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the filter criteria from the query string.</summary>
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)
     {
         foreach (string name in names)

@@ -9,7 +9,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /v1/leases</c>.</summary>
+/// <summary><c>POST /v1/leases</c>: leases jobs to a worker, optionally finishing earlier ones first.</summary>
 internal static class LeaseEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
@@ -24,8 +24,8 @@ internal static class LeaseEndpoints
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        // A new request should go to another node. One with an idempotency key is still served, because it may be a retry of a
-        // granted request.
+        // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,
+        // because it may be a retry of one that was already granted jobs.
         if (key is null && context.Server.Stopping.IsCancellationRequested)
             return Outcomes.NotApplied(NotAppliedReason.Stopping);
 
@@ -53,12 +53,12 @@ internal static class LeaseEndpoints
     }
 
     /// <summary>
-    /// Returns the problem for an entire request that was granted no jobs. Returns null if the request finished any tokens,
-    /// because their results must be reported.
+    /// Decides whether a lease request that was granted no jobs fails as a whole. Returns the problem, or null to respond with
+    /// 200, for example because the results of its <c>finish</c> tokens must be reported.
     /// </summary>
     private static Problem? RequestProblem(IReadOnlyList<TokenResults> finished, Problem? refused)
     {
-        // A retry with the same key returns the results.
+        // Failing the whole request loses no token results, because a retry with the same idempotency key returns them.
         if (refused?.Code == ProblemCode.OutcomeUnknown)
             return refused;
         if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed))
@@ -93,9 +93,9 @@ internal static class LeaseEndpoints
         return true;
     }
 
-    /// <param name="Outcome">The outcome of leasing and finishing.</param>
-    /// <param name="Finish">Null if the request had nothing to finish.</param>
-    /// <param name="RetryAfterMs">Set if leasing was temporarily rejected.</param>
+    /// <summary>The data for a lease response.</summary>
+    /// <param name="Finish">The acks, nacks and reschedules that the request included, or null if it had none.</param>
+    /// <param name="RetryAfterMs">The delay to suggest to the client if leasing was temporarily rejected.</param>
     private readonly record struct LeaseResponseBody(
         LeaseOutcome Outcome,
         IReadOnlyList<TokensRequest>? Finish,

@@ -12,13 +12,16 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>/v1/limits</c>.</summary>
+/// <summary><c>/v1/limits</c>: lists, reads, sets and deletes named concurrency and rate limits.</summary>
 internal static class LimitEndpoints
 {
     private const string NameRule =
         "A limit name must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-', and may end in '*'";
 
-    /// <summary>All shards have the same settings, but each counts only its own leased jobs.</summary>
+    /// <summary>
+    /// Lists the limits. Rows from different shards are combined, because every shard stores each limit but counts only its own
+    /// leased jobs.
+    /// </summary>
     private static readonly NameListing Listing = new(
         "limits",
         new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteLimits(after, limit, maxBytes, into)),

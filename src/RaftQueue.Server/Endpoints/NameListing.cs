@@ -13,11 +13,12 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Writes a row to a response. Returns false if the row cannot be decoded.</summary>
+/// <summary>Writes one encoded queue, schedule or limit to a response. Returns false if it cannot be decoded.</summary>
 internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long nowMs);
 
 /// <summary>
-/// Writes a listing ordered by name, and its individual rows. A cursor is the encoded last name, so it is valid on any node.
+/// Writes responses for named resources (queues, schedules and limits), either as a listing ordered by name or as a single row. A
+/// cursor encodes the last name on the page, so it is valid on any node.
 /// </summary>
 /// <remarks><c>combine</c> merges rows that have the same name in several shards.</remarks>
 internal sealed class NameListing(
@@ -62,7 +63,7 @@ internal sealed class NameListing(
             .ConfigureAwait(false);
     }
 
-    /// <summary>Writes the row that a read returned.</summary>
+    /// <summary>Responds with the single resource that a read returned.</summary>
     public Task<Problem?> WriteAsync(RequestContext context, ReadOutcome read) =>
         context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
         {
@@ -70,13 +71,13 @@ internal sealed class NameListing(
             return tryWriteRow(reply, read.Shard, ref row, nowMs);
         });
 
-    /// <summary>Writes the row that a command created or changed.</summary>
+    /// <summary>Responds with the resource that a command created or changed.</summary>
     public Task<Problem?> WriteAsync(RequestContext context, int status, CommandOutcome outcome) =>
         context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
             TryOpen(outcome, out MessagePackReader row, out _) && tryWriteRow(reply, outcome.Shard, ref row, nowMs)
         );
 
-    /// <summary>Returns whether the command created the row.</summary>
+    /// <summary>Returns whether the command created the resource rather than updating an existing one.</summary>
     public static bool IsCreated(CommandOutcome outcome) => TryOpen(outcome, out _, out bool created) && created;
 
     /// <summary>

@@ -12,7 +12,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>/v1/schedules</c>.</summary>
+/// <summary><c>/v1/schedules</c>: lists, reads, sets, deletes, pauses, resumes and runs recurring schedules.</summary>
 internal static class ScheduleEndpoints
 {
     private static readonly NameListing Listing = new(

@@ -10,8 +10,9 @@ namespace RaftQueue.Server.Endpoints;
 internal static class SqsEndpoint
 {
     /// <summary>
-    /// The maximum size of a form that is read before admission control, because the older query protocol carries the action in
-    /// the body. A larger form counts as new work.
+    /// The maximum size of a form body that is read before admission control. The older SQS query protocol names the action in
+    /// the body, and the action determines the request's <see cref="WorkLane"/>. A larger form is treated as new work without
+    /// being read.
     /// </summary>
     private const int ShortFormBytes = 16 * 1024;
 
@@ -81,7 +82,8 @@ internal static class SqsEndpoint
         string? target = TargetOf(context.Http);
         if (target is null)
         {
-            // If the body is too long, reading it again in the handler rejects it.
+            // Do not read a long body, or one of unknown length, before admission. The handler reads it and enforces the size
+            // limit.
             if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes)))
                 return WorkLane.NewWork;
             await context.ReadBodyAsync().ConfigureAwait(false);

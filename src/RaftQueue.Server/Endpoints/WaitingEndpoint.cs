@@ -9,7 +9,9 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>GET /v1/leases/waiting</c>: the workers whose lease requests are waiting for a job, on any node.</summary>
 internal static class WaitingEndpoint
 {
-    /// <summary>The clients of a connected node that does not respond within this time are omitted.</summary>
+    /// <summary>
+    /// How long to wait for another node to report its waiting workers. If it does not respond in time, its workers are omitted.
+    /// </summary>
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// Runs one loop on a dedicated thread, or for a single iteration on a caller's thread. Waking is free while the loop runs and
-/// costs one signal while it sleeps.
+/// Runs an event loop on a dedicated thread. Another thread may also run a single iteration with <see cref="RunInline"/>. Waking
+/// the loop needs no system call while it runs, and one while it sleeps.
 /// </summary>
 internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Action<string, Exception> failed, bool lowPriority)
     : ILoopHandle
@@ -21,16 +21,18 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
     private readonly object _gate = new();
 
     /// <summary>
-    /// A pinned array with the state in the middle, so that the state has its own cache line and a stable address.
+    /// Holds the loop's wake state (running, woken or sleeping) in its middle element, so that the state has its own cache line.
+    /// The array is pinned because the futex needs a stable address.
     /// </summary>
     private readonly int[] _words = GC.AllocateArray<int>(2 * WordsPerCacheLine, pinned: true);
 
-    /// <summary>Held by the thread that is running the body.</summary>
+    /// <summary>Held during each iteration, so that only one thread runs the loop body at a time.</summary>
     private readonly Lock _turn = new();
     private Thread? _thread;
 
     /// <summary>
-    /// The latest time at which the loop's own thread starts its next iteration, or <see cref="ILoopBody.Never"/> during one.
+    /// The monotonic time by which the loop's own thread will start its next iteration, or <see cref="ILoopBody.Never"/> while
+    /// that thread is running one.
     /// </summary>
     private long _nextTurnAt = ILoopBody.Never;
     private volatile bool _stopping;
@@ -51,7 +53,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     public void WakeBy(long microseconds)
     {
-        Interlocked.MemoryBarrier(); // an iteration that has not started yet will see the caller's input
+        // Publish the caller's input before reading the deadline, so that the next iteration sees it.
+        Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _nextTurnAt) > microseconds)
             Wake();
     }
@@ -140,7 +143,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
         long ms = (wait + MicrosecondsPerMs - 1) / MicrosecondsPerMs;
         lock (_gate)
         {
-            // A thread that sees Sleeping must acquire the lock, which only Monitor.Wait releases, so no wakeup is lost.
+            // No wakeup is lost: a waker that sees Sleeping must acquire this lock, so it cannot pulse before Monitor.Wait has
+            // begun.
             if (Interlocked.CompareExchange(ref State, Sleeping, Running) == Running)
                 Monitor.Wait(_gate, TimeSpan.FromMilliseconds(ms));
         }

@@ -4,7 +4,6 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>Forwards the node's messages to the process's logger.</summary>
 internal sealed class NodeLog(ILogger logger) : INodeLog
 {
     public void Info(string message) => ServerLog.Node(logger, message);

@@ -13,6 +13,7 @@ internal static class NodeStartup
 {
     private const long PagesPerMiB = 256;
 
+    /// <summary>Opens the data directory and starts the node and its peer network.</summary>
     /// <param name="failed">Called on a bug or a disk failure. The process must then exit.</param>
     /// <exception cref="NodeStartException">The data directory or the peer address cannot be used.</exception>
     public static Node Start(ServerOptions options, ILogger logger, IClock clock, Action<Exception> failed)
@@ -99,9 +100,9 @@ internal static class NodeStartup
         };
 
     /// <summary>
-    /// Returns the queue limit for one shard. Queues are assigned to shards by name, so each shard allows eight standard
-    /// deviations more than its share and in practice rejects no queue before the total limit is reached. With more than one
-    /// shard, the total may slightly exceed that limit.
+    /// Returns the queue limit for one shard. Queue names hash unevenly to shards, so each shard allows eight standard deviations
+    /// more than its share of <paramref name="total"/>. In practice no queue is then rejected before the total is reached, but
+    /// the cluster may slightly exceed the total.
     /// </summary>
     internal static long MaxQueuesPerShard(long total, int shards)
     {

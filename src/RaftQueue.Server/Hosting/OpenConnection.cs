@@ -13,13 +13,16 @@ public sealed class OpenConnection(ConnectionContext connection, long opened)
     /// </summary>
     public long IdleSince => Volatile.Read(ref _idleSince);
 
-    /// <summary>Whether the connection exceeds the limit; see <see cref="OpenConnections.MayBeginWork"/>.</summary>
+    /// <summary>
+    /// Whether the connection was accepted beyond the connection limit, so that it serves only health checks and requests that
+    /// finish work. See <see cref="OpenConnections.MayBeginWork"/>.
+    /// </summary>
     public bool IsExtra { get; internal set; }
 
-    /// <summary>Marks the start of a request.</summary>
+    /// <summary>Marks the connection as busy with a request, so that it is not evicted as idle.</summary>
     public void Begin() => Volatile.Write(ref _idleSince, long.MaxValue);
 
-    /// <summary>Marks the end of a request.</summary>
+    /// <summary>Marks the connection as idle after a request.</summary>
     /// <param name="now">The monotonic time in microseconds.</param>
     public void End(long now) => Volatile.Write(ref _idleSince, now);
 

@@ -80,7 +80,10 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         return !connection.IsExtra;
     }
 
-    /// <summary>Returns false if the limit has been reached and no connection is idle.</summary>
+    /// <summary>
+    /// Registers a new connection, evicting an idle one if necessary. Returns false if both the limit and the <see cref="Extra"/>
+    /// allowance are used up and no connection is idle.
+    /// </summary>
     internal bool TryAdd(OpenConnection connection)
     {
         OpenConnection? idle = null;

@@ -57,7 +57,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
 
     public Node Node => _server.Node;
 
-    /// <summary>The number of requests in flight, including waiting ones.</summary>
+    /// <summary>The number of requests in flight, including long polls that are waiting.</summary>
     public int RequestsInFlight => _server.InFlight;
 
     /// <summary>The state shared by the endpoints, exposed for tests that start a stop without completing it.</summary>
@@ -88,8 +88,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
         var connections = new OpenConnections(options.HttpLimits.MaxConnections, clock);
         var faktory = new FaktoryListener();
         WebApplication app = WebHosting.Build(options, configuration, connections, faktory);
-        // Creating the provider takes about 100 ms, so overlap it with the node's startup. The routes need it and surface any
-        // failure.
+        // Creating the metrics provider takes about 100 ms, so overlap it with the node's startup. The task is not awaited,
+        // because mapping the routes resolves the provider again and surfaces any failure.
         _ = Task.Run(app.Services.GetRequiredService<MeterProvider>);
         var ended = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
         ILogger logger = app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
@@ -136,8 +136,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops accepting connections, completes waiting requests, transfers leadership, lets requests in flight finish, and closes.
-    /// Idempotent.
+    /// Shuts down gracefully: stops accepting connections, ends long polls, transfers leadership and lets requests in flight
+    /// finish. Safe to call more than once.
     /// </summary>
     public Task StopAsync(string reason)
     {
@@ -181,8 +181,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// After the node is removed, keeps responding with that error for a short time, so that clients switch to other nodes, and
-    /// then stops.
+    /// Stops the host after this node is removed from the cluster. It first responds with the <c>removed</c> error for a short
+    /// time, so that clients switch to other nodes.
     /// </summary>
     private async Task WatchRemovalAsync()
     {
@@ -228,8 +228,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     {
         ServerLog.Stopping(_server.Logger, reason, _server.Options.DrainMs);
         _server.BeginStop();
-        // Stop both concurrently, so that requests that arrived before the stop are still decided while leadership is
-        // transferred.
+        // Stop the HTTP server and the node concurrently, so that requests that arrived before the stop still complete while
+        // leadership is transferred.
         Task http = _app.StopAsync();
         await Node.StopAsync(TimeSpan.FromMilliseconds(_server.Options.DrainMs)).ConfigureAwait(false);
         await http.ConfigureAwait(false);

@@ -22,7 +22,7 @@ internal sealed class StopRequest : IDisposable
         _cancelled = stop.Register(() => _reason.TrySetResult("asked to"));
     }
 
-    /// <summary>Completes with the source of the first request.</summary>
+    /// <summary>Completes when a stop is first requested, with a description of the cause, such as the signal's name.</summary>
     public Task<string> Reason => _reason.Task;
 
     public void Dispose()

@@ -3,7 +3,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>The system's monotonic and wall clocks.</summary>
 public sealed class SystemClock : IClock
 {
     public long MonotonicMicroseconds =>

@@ -10,7 +10,7 @@ namespace RaftQueue.Server.Hosting;
 /// </summary>
 internal static partial class ThreadWeight
 {
-    private const int OneThird = 5; // each step is a factor of 1.25
+    private const int OneThird = 5; // The nice increment. Each step reduces the CPU share by a factor of 1.25.
 
     /// <summary>Reduces the calling thread's CPU share to a third.</summary>
     public static void Lower()

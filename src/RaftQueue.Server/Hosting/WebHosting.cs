@@ -16,7 +16,7 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
-/// <summary>The HTTP listener and its routes.</summary>
+/// <summary>Configures the Kestrel web server and maps all routes.</summary>
 internal static class WebHosting
 {
     private const int MaxRequestLineBytes = 8 * 1024;
@@ -24,7 +24,10 @@ internal static class WebHosting
 
     private const int MaxHeaders = 100;
 
-    /// <summary>Builds everything except the routes, which need the node.</summary>
+    /// <summary>
+    /// Builds the web application with its logging, metrics and listeners. The routes are added later by <see cref="MapRoutes"/>,
+    /// because they need a running node.
+    /// </summary>
     public static WebApplication Build(
         ServerOptions options,
         IConfiguration configuration,
@@ -49,7 +52,7 @@ internal static class WebHosting
             console.ColorBehavior = LoggerColorBehavior.Disabled;
         });
         builder.Logging.AddConsole();
-        // This category builds unused log data from the headers of every request.
+        // Disable this log category, because it would build unused log data from the headers of every request.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(services => Metrics.Collect(options, services.GetRequiredService<IMeterFactory>()));
@@ -60,7 +63,7 @@ internal static class WebHosting
         builder.WebHost.UseSockets(static sockets =>
         {
             sockets.UnsafePreferInlineScheduling = true;
-            // saves one system call per request at 4 KiB per idle connection
+            // Allocating the read buffer early saves one system call per request and costs 4 KiB per idle connection.
             sockets.WaitForDataBeforeAllocatingBuffer = false;
         });
         builder.WebHost.ConfigureKestrel(kestrel =>
@@ -136,9 +139,9 @@ internal static class WebHosting
         });
     }
 
-    /// <summary>Adds a listen address.</summary>
-    /// <param name="configuration">Provides the certificate.</param>
-    /// <param name="handler">The handler for connections that do not use HTTP.</param>
+    /// <summary>Makes Kestrel listen on an address, with TLS if the address requires it.</summary>
+    /// <param name="configuration">The configuration that specifies the TLS certificate.</param>
+    /// <param name="handler">The connection handler for a protocol other than HTTP, or null for HTTP.</param>
     private static void Listen(
         KestrelServerOptions kestrel,
         HttpAddress address,

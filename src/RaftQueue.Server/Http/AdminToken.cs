@@ -47,7 +47,7 @@ public sealed class AdminToken
         return CryptographicOperations.FixedTimeEquals(hash, _hash);
     }
 
-    /// <summary>Derives a key from the token for the given purpose.</summary>
+    /// <summary>Derives a key from the token with HMAC-SHA256. Each purpose yields an independent key.</summary>
     internal byte[] DeriveKey(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
 
     private static void Hash(ReadOnlySpan<char> text, Span<byte> hash) => SHA256.HashData(MemoryMarshal.AsBytes(text), hash);

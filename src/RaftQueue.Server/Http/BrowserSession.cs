@@ -7,18 +7,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Server.Http;
 
 /// <summary>
-/// A browser's session after the token has been entered: a cookie with the expiry time and an HMAC-SHA256 of it, keyed with a key
-/// derived from the token. The cookie does not reveal the token, is not readable by scripts, and is accepted by every node that
-/// has the same token.
+/// Issues and validates the dashboard's session cookie, which a browser receives in exchange for the admin token. The cookie
+/// holds an expiry time, signed with HMAC-SHA256 under a key derived from the token. It does not reveal the token, is not
+/// readable by scripts, and is accepted by every node that has the same token.
 /// </summary>
 internal sealed class BrowserSession(AdminToken token, IClock clock)
 {
-    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(30); // or until the browser is closed
+    // The session also ends when the browser is closed.
+    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(30);
 
     private readonly byte[] _key = token.DeriveKey("browser session");
 
     /// <summary>
-    /// Cookies are shared by all ports of a host, so the name depends on the token to keep clusters on one machine apart.
+    /// The cookie's name. It is derived from the token so that clusters on one machine do not overwrite each other's cookies,
+    /// which all ports of a host share.
     /// </summary>
     private readonly string _cookie = $"raftqueue-{Convert.ToHexStringLower(token.DeriveKey("name of the cookie").AsSpan(0, 4))}";
 

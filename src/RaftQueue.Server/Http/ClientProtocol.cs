@@ -11,7 +11,10 @@ internal sealed record ClientProtocol(
     Func<HttpContext, Problem, Task> RefuseAsync
 )
 {
-    /// <summary>The protocol of the HTTP API.</summary>
+    /// <summary>
+    /// RaftQueue's native HTTP API, which authenticates with a bearer token or session cookie and reports errors as RFC 9457
+    /// problems.
+    /// </summary>
     public static readonly ClientProtocol Api = new(
         static (request, token, sessions) => token.MatchesHeader(request.Headers.Authorization) || sessions.IsValid(request),
         static (http, problem) =>

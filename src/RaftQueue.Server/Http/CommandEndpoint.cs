@@ -11,11 +11,12 @@ namespace RaftQueue.Server.Http;
 internal enum BodyKind
 {
     /// <summary>
-    /// No body is read. Query parameters are otherwise rejected when the body is read, so the parser must check them itself.
+    /// The request has no body. The endpoint's parser must reject unknown query parameters itself, because that check normally
+    /// happens when the body is read.
     /// </summary>
     None,
 
-    /// <summary>No body, or <c>{}</c>.</summary>
+    /// <summary>The body must be absent or <c>{}</c>.</summary>
     NoFields,
     Json,
 }
@@ -44,7 +45,10 @@ internal sealed record CommandEndpoint<TRequest>(CommandType Command, BodyKind B
     /// <summary>Writes the response for a command that succeeded.</summary>
     public required Func<RequestContext, TRequest, CommandOutcome, Task<Problem?>> Write { get; init; }
 
-    /// <summary>Returns the problem for an applied command that was rejected, or null if it succeeded.</summary>
+    /// <summary>
+    /// Maps the state machine's result to a problem, or to null if the command succeeded. Set it to give an endpoint more
+    /// specific error messages.
+    /// </summary>
     public Func<TRequest, CommandOutcome, Problem?> Refusal { get; init; } =
         static (_, outcome) => Outcomes.Refused(outcome.Code);
 

@@ -7,7 +7,10 @@ using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Serves the connections to the address in the <c>Faktory</c> setting.</summary>
+/// <summary>
+/// Accepts connections from Faktory clients on the address in the <c>Faktory</c> setting and passes them to
+/// <see cref="FaktoryFrontEnd"/>.
+/// </summary>
 internal sealed class FaktoryListener : IDisposable
 {
     private ServerContext? _server;

@@ -39,7 +39,7 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
 
     private bool IsAllowed(HostString host)
     {
-        // browsers always send a host
+        // A request without a Host header is safe, because browsers always send one.
         if (!host.HasValue || string.Equals(host.Value, _lastAllowed, StringComparison.Ordinal))
             return true;
         string name = host.Host;

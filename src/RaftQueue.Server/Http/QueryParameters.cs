@@ -10,7 +10,6 @@ internal sealed class QueryParameters(HttpRequest request)
 {
     private readonly List<string> _known = [];
 
-    /// <summary>The errors found so far.</summary>
     public RequestErrors Errors { get; } = new();
 
     public string? Text(string name)

@@ -4,7 +4,6 @@ using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>Sends responses to the client.</summary>
 internal static class ReplySender
 {
     private const int SliceBytes = 64 * 1024;
@@ -18,10 +17,10 @@ internal static class ReplySender
         response.StatusCode = status;
         response.ContentType = contentType;
         response.ContentLength = body.Length;
-        // Without this header, an intermediate cache might store the response and serve outdated state.
+        // Prevent intermediate caches from storing the response and serving outdated state.
         if (HttpMethods.IsGet(response.HttpContext.Request.Method) || HttpMethods.IsHead(response.HttpContext.Request.Method))
             response.Headers.CacheControl = "no-store";
-        // Write in slices, because the server immediately copies everything that it is given.
+        // Write in slices to bound memory use, because Kestrel copies each write into its own buffers in full.
         for (; body.Length > SliceBytes; body = body[SliceBytes..])
             await response.BodyWriter.WriteAsync(body[..SliceBytes]).ConfigureAwait(false);
         await response.BodyWriter.WriteAsync(body).ConfigureAwait(false);

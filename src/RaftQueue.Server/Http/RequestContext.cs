@@ -143,7 +143,8 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>
-    /// Tries to reserve capacity for holding the body during a long wait. The reservation lasts until the request completes.
+    /// Tries to reserve memory for keeping the request body while the request waits, for example on a full queue. If this returns
+    /// false, the request must not wait. The reservation lasts until the request completes.
     /// </summary>
     public bool TryRetainBody() => server.Limiter.TryRetain(http, out _retainedBytes);
 
@@ -166,8 +167,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>
-    /// Sets the response headers for the given decided commands, if there are any. A replay reports the indexes of the original
-    /// outcome. If several commands belong to one shard, the highest index is reported.
+    /// Sets the <c>RaftQueue-Index</c> header to the highest log index per shard of the given commands, and
+    /// <c>Idempotency-Replayed</c> if all of them were idempotent replays. A replay reports the index of the original command.
+    /// Does nothing if there are no commands.
     /// </summary>
     public void MarkDecided(params ReadOnlySpan<CommandOutcome> outcomes)
     {
@@ -219,7 +221,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         }
     }
 
-    /// <summary>Writes the response of a rarely used endpoint (see <see cref="JsonReply"/>).</summary>
+    /// <summary>
+    /// Serializes an object as a JSON response with <see cref="JsonReply"/>. Intended for rarely used endpoints.
+    /// </summary>
     /// <returns>Null, which is what a handler returns after it has responded.</returns>
     public async Task<Problem?> WriteAsync(int status, object reply)
     {

@@ -11,8 +11,8 @@ using RaftQueue.Server.Observability;
 namespace RaftQueue.Server.Http;
 
 /// <summary>
-/// The pipeline that wraps every endpoint. It admits a request once, for its whole duration, and converts failures into error
-/// responses.
+/// The pipeline that wraps every endpoint. It authenticates the request, applies the connection and memory limits, and converts
+/// failures into error responses.
 /// </summary>
 internal static class RequestHandler
 {
@@ -53,8 +53,8 @@ internal static class RequestHandler
     ) => server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
 
     /// <summary>
-    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request and may read the
-    /// body to do so.
+    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> determines each request's
+    /// <see cref="WorkLane"/> for admission control and may read the body to do so.
     /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server,
@@ -171,7 +171,8 @@ internal static class RequestHandler
             || origin.Scheme is not ("http" or "https")
         )
             return true;
-        // Both headers may omit the default port of the page's scheme. Behind a proxy, this server's own scheme may be different.
+        // The Host header may omit the default port. Infer it from the origin's scheme, because this server's own scheme may be
+        // different behind a proxy.
         int port = request.Host.Port ?? (origin.Scheme == "https" ? 443 : 80);
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }

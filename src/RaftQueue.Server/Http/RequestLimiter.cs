@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace RaftQueue.Server.Http;
 
-/// <summary>The purpose of a request, which determines its lane in the <see cref="RequestLimiter"/>.</summary>
+/// <summary>
+/// The admission class of a request. Each class has its own capacity in the <see cref="RequestLimiter"/>, so that new work cannot
+/// starve requests that finish work.
+/// </summary>
 internal enum WorkLane
 {
     /// <summary>Status requests that this node can serve immediately. They are always admitted.</summary>
@@ -16,14 +19,15 @@ internal enum WorkLane
 }
 
 /// <summary>
-/// Limits the total size of in-flight request bodies, from before the first byte is received until the response is sent. Requests
-/// over the limit wait in FIFO order and are rejected after a timeout. A quarter of the capacity is reserved for finishing work.
-/// Requests that hold their body while waiting for something else may use only half of the remainder. Thread-safe.
+/// Limits the memory used by request bodies, from before the first byte is received until the response is sent. Requests over the
+/// limit wait in FIFO order and are rejected after a timeout. A quarter of the capacity is reserved for requests that finish
+/// work, such as acks. Long waits that keep their body (see <see cref="TryRetain"/>) may use only half of the remainder.
+/// Thread-safe.
 /// </summary>
 /// <param name="maxBytes">The limit for all bodies together. A body of the maximum size always fits.</param>
 /// <param name="maxBodyBytes">The maximum size of one body, which is also assumed for a body of unknown length.</param>
 /// <param name="waitMs">
-/// How long a request waits for capacity. A worker that finishes a job waits five times as long, because its lease would
+/// How long a request waits for capacity. A request that finishes a job waits five times as long, because the job's lease would
 /// otherwise expire.
 /// </param>
 internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000) : IDisposable
@@ -53,8 +57,8 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
         WaitAsync(lane, PermitsFor(Math.Min(bytes, maxBodyBytes)), requestAborted);
 
     /// <summary>
-    /// Returns whether an admitted request may hold its body while it waits for something else. The caller must release
-    /// <paramref name="bytes"/> afterwards.
+    /// Returns whether an admitted request may keep its body in memory during a long wait, such as a long poll. The caller must
+    /// pass <paramref name="bytes"/> to <see cref="Release"/> afterwards.
     /// </summary>
     public bool TryRetain(HttpContext http, out int bytes)
     {

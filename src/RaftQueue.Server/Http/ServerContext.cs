@@ -53,7 +53,6 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public LimitService LimitService { get; } = new(node);
 
-    /// <summary>Gets the number of requests in flight.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
     /// <summary>
@@ -66,7 +65,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// </summary>
     public bool IsRemoved => _isRemoved;
 
-    /// <summary>Stops accepting new requests and ends all waits.</summary>
+    /// <summary>Marks the node as removed from the cluster, so that new requests are rejected and long polls end.</summary>
     public void BeginRemoval()
     {
         _isRemoved = true;
@@ -77,7 +76,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public void Leave() => Interlocked.Decrement(ref _inFlight);
 
-    /// <summary>Ends all waits. Idempotent.</summary>
+    /// <summary>Cancels <see cref="Stopping"/>, which ends long polls and event streams. Safe to call more than once.</summary>
     public void BeginStop() => _stopping.Cancel();
 
     public void Dispose()

@@ -32,7 +32,7 @@ internal static class Metrics
                 prometheus.ScopeInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             });
-        // Without the variable, the exporter would default to a collector on localhost.
+        // Export only if an endpoint is configured, because the exporter would otherwise default to a collector on localhost.
         if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT")))
             builder.AddOtlpExporter();
         return builder.Build();

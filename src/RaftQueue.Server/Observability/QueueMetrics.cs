@@ -21,14 +21,16 @@ internal sealed class QueueMetrics : IDisposable
     public const int MaxQueues = 1_000;
 
     /// <summary>
-    /// The number of queue names that OpenTelemetry has capacity for. It never releases a name, so the instruments are recreated
-    /// when this limit is exceeded.
+    /// The number of distinct queue labels that each instrument can hold. OpenTelemetry never releases a label, even for a
+    /// deleted queue, so the instruments are recreated when this limit is exceeded.
     /// </summary>
     public const int MaxNames = 2 * MaxQueues;
 
     private const int QueuesPerRead = 1_000;
 
-    /// <summary>Limits the wait for the state, so that a node whose disk hangs still reports its other metrics.</summary>
+    /// <summary>
+    /// How long a collection waits to read the queues. The limit lets a node whose disk hangs still report its other metrics.
+    /// </summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _server;
@@ -100,7 +102,7 @@ internal sealed class QueueMetrics : IDisposable
             _names.Clear();
             _meter.Dispose();
             _meter = NewMeter();
-            return []; // the new instruments are observed in this collection too
+            return []; // The replacement instruments report the values later in this same collection.
         }
 
         return _rows.SelectMany(row =>

@@ -3,7 +3,7 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>The input of an action for one request.</summary>
+/// <summary>Everything that an SQS action needs to handle one request.</summary>
 /// <param name="Request">The raw request.</param>
 /// <param name="Fields">The parsed request parameters.</param>
 /// <param name="CallerGone">Cancelled when the client stops waiting.</param>

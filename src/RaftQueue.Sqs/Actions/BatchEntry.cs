@@ -66,8 +66,8 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         return valid;
     }
 
-    /// <summary>Returns a writer for the response, which lists the outcome of every entry.</summary>
-    /// <param name="action">See <see cref="Read"/>.</param>
+    /// <summary>Returns a writer for the batch response, which lists the successful and the failed entries.</summary>
+    /// <param name="action">The action's name, which prefixes the entry elements in XML.</param>
     /// <param name="writeMore">Writes the fields of a successful entry other than its id.</param>
     public static Action<ReplyWriter> Respond(
         string action,

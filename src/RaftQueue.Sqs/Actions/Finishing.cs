@@ -64,8 +64,8 @@ internal static class Finishing
     }
 
     /// <summary>
-    /// Returns an error or null for each handle. Deleting a message that another consumer has since received, or that is already
-    /// finished, is reported as a success.
+    /// Deletes messages by acking their receipt handles. Returns one error per handle, or null for success. Deleting a message
+    /// that another consumer has since received, or that is already finished, is reported as a success.
     /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
@@ -89,8 +89,9 @@ internal static class Finishing
     }
 
     /// <summary>
-    /// Cancels a FIFO message that was processed but deleted only after its visibility timeout. Otherwise it would be redelivered
-    /// repeatedly and block its group. If another consumer holds the message by now, the job ends with that attempt.
+    /// Cancels the job of a FIFO message that a consumer deleted after its visibility timeout had expired. Otherwise the message
+    /// would be redelivered repeatedly and block its group. If another consumer has received it in the meantime, that delivery is
+    /// the last.
     /// </summary>
     private static async Task CancelAsync(ActionContext context, JobId job)
     {
@@ -107,7 +108,10 @@ internal static class Finishing
             throw new SqsException(error);
     }
 
-    /// <summary>Returns an error or null for each change.</summary>
+    /// <summary>
+    /// Extends each message's lease, or nacks the message if the new timeout is zero. Returns one error per change, or null for
+    /// success.
+    /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> ChangeVisibilityAsync(
         ActionContext context,
         IReadOnlyList<Visibility> changes

@@ -25,7 +25,7 @@ internal static class QueueActions
         QueueState before = await context
             .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
             .ConfigureAwait(false);
-        // A queue without settings would be removed together with its last message.
+        // Always store a setting, because a queue without settings is removed automatically when its last message is gone.
         if (before.Settings.Defaults.LeaseMs is null)
             patch.SetDefault("leaseMs", DefaultLeaseMs);
         if (before.StoredAttribute(QueueAttributes.Created) is null)

@@ -33,7 +33,6 @@ internal sealed record SqsAction(string Name, Func<ActionContext, Task<Action<Re
         new("ListQueueTags", QueueTags.ListAsync),
     }.ToDictionary(static action => action.Name, StringComparer.Ordinal);
 
-    /// <summary>Returns the action with the given name, or null if there is none.</summary>
     public static SqsAction? Named(string name) => All.GetValueOrDefault(name);
 
     /// <summary>Writes the response of an action that returns no data.</summary>

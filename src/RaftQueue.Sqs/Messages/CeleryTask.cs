@@ -7,8 +7,9 @@ using RaftQueue.Sqs.Protocol;
 namespace RaftQueue.Sqs.Messages;
 
 /// <summary>
-/// The task metadata in a Celery message. Amazon SQS ignores it: a task that is due later is delivered to a worker immediately,
-/// which holds it, and to another worker each time the message becomes visible again.
+/// The task metadata in a Celery message, which is mapped to the job's type, due time, expiry and priority. Amazon SQS ignores
+/// this metadata, so a delayed task is delivered early and then again after each visibility timeout; scheduling the job avoids
+/// that.
 /// </summary>
 /// <param name="DueMs">When the task should run, in Unix milliseconds, or null to run it now.</param>
 /// <param name="ExpiresMs">When the task expires, in Unix milliseconds.</param>
@@ -33,7 +34,10 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
         }
     }
 
-    /// <summary>Returns the JSON in a body. Kombu sends its messages as base64-encoded JSON.</summary>
+    /// <summary>
+    /// Returns the JSON in a message body, or null if it has none. Kombu, Celery's messaging library, sends the JSON
+    /// base64-encoded.
+    /// </summary>
     private static byte[]? JsonOf(string body)
     {
         if (body.StartsWith('{'))

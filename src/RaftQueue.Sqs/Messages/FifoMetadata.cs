@@ -13,7 +13,8 @@ namespace RaftQueue.Sqs.Messages;
 internal sealed record FifoMetadata(string Group, string DeduplicationId, byte[] UniqueKey)
 {
     /// <summary>
-    /// How long after a message is sent that other messages with its deduplication id are treated as duplicates.
+    /// The deduplication window. For this long after a message is sent, other messages with the same deduplication id are treated
+    /// as duplicates.
     /// </summary>
     public const long WindowMs = 300_000;
 
@@ -43,7 +44,10 @@ internal sealed record FifoMetadata(string Group, string DeduplicationId, byte[]
         return new FifoMetadata(group, id, Encoding.UTF8.GetBytes(key));
     }
 
-    /// <summary>Returns the text if it has valid characters and fits the limit of the job field. Throws otherwise.</summary>
+    /// <summary>
+    /// Returns the text if it has only characters that SQS allows and fits in <paramref name="maxBytes"/> bytes of UTF-8.
+    /// Otherwise throws an SQS error that names <paramref name="field"/>.
+    /// </summary>
     public static string Checked(string field, string text, int maxBytes) =>
         MessageText.IsValid(text) && Encoding.UTF8.GetByteCount(text) <= maxBytes
             ? text

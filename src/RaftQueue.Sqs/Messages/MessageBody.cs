@@ -12,7 +12,7 @@ namespace RaftQueue.Sqs.Messages;
 /// </summary>
 internal static class MessageBody
 {
-    private const int MaxDepth = 64; // the limit for all payloads
+    private const int MaxDepth = 64; // The same nesting limit as for payloads in the HTTP API.
 
     private static readonly JavaScriptEncoder Readable = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
 

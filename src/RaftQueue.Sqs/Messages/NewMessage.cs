@@ -6,10 +6,13 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>A message that a client is sending.</summary>
+/// <summary>A validated message from a SendMessage or SendMessageBatch request, and its conversion to a job.</summary>
 internal sealed class NewMessage
 {
-    /// <summary>The highest attempt limit that a job can have. SQS limits attempts only through a redrive policy.</summary>
+    /// <summary>
+    /// The highest <c>maxAttempts</c> that a job can have. It is used to mean "unlimited", because SQS redelivers a message
+    /// indefinitely unless the queue has a redrive policy.
+    /// </summary>
     public const long UnlimitedAttempts = 1_000_000;
 
     /// <summary>
@@ -125,7 +128,10 @@ internal sealed class NewMessage
         }.Write(writer);
     }
 
-    /// <summary>In a standard (non-FIFO) queue, the message group only identifies the tenant.</summary>
+    /// <summary>
+    /// Returns the <c>MessageGroupId</c> of a message for a standard (non-FIFO) queue, or null if it has none. In such a queue,
+    /// the id only labels the tenant and does not affect ordering. Throws if the message has a deduplication id.
+    /// </summary>
     private static string? ReadTenant(RequestFields fields)
     {
         if (!string.IsNullOrEmpty(fields.Text(FifoMetadata.DeduplicationField)))

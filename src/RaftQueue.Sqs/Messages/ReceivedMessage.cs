@@ -6,7 +6,7 @@ using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Messages;
 
-/// <summary>A message that is being delivered to a client.</summary>
+/// <summary>A leased job in the form of an SQS message, for a ReceiveMessage response.</summary>
 internal sealed class ReceivedMessage
 {
     private readonly string _id;
@@ -18,7 +18,7 @@ internal sealed class ReceivedMessage
     public ReceivedMessage(ShardId shard, scoped in GrantView grant)
     {
         var id = new JobId(grant.Job.Sequence, shard, grant.Job.Slot);
-        // a message keeps its id in a dead-letter queue
+        // Use the original job's id, because an SQS message keeps its id when it moves to a dead-letter queue.
         _id = (grant.Job.Origin.IsNone ? id : grant.Job.Origin.Id).ToUuid();
         _token = new LeaseToken(id, grant.Fence).ToString();
         IReadOnlyDictionary<string, string> headers = SystemAttributes.HeadersOf(grant.Job.Content);

@@ -14,22 +14,23 @@ namespace RaftQueue.Sqs.Messages;
 /// </summary>
 public static class StoredMessageAttributes
 {
-    /// <summary>The name of the job header that holds the attributes.</summary>
     internal const string Header = "sqs.attributes";
 
     private const string InPayload = "in payload";
 
-    /// <summary>Leaves space for the other headers that the SQS front end writes.</summary>
+    /// <summary>
+    /// The size above which attributes are stored in the payload instead of the header. It leaves space for the other headers
+    /// that the SQS front end writes.
+    /// </summary>
     private const int MaxHeaderBytes = 60_000;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The header's name in UTF-8.</summary>
     public static ReadOnlySpan<byte> HeaderUtf8 => "sqs.attributes"u8;
 
     /// <summary>
-    /// Returns the header value, or null if there are no attributes. Replaces <paramref name="payload"/> if the attributes must
-    /// be stored there.
+    /// Encodes the attributes and returns the value for the job's <see cref="Header"/>, or null if there are none. If they are
+    /// too large for a header, wraps them into <paramref name="payload"/> and returns a marker.
     /// </summary>
     internal static string? Store(IReadOnlyCollection<KeyValuePair<string, MessageAttribute>> attributes, ref byte[] payload)
     {
@@ -43,8 +44,8 @@ public static class StoredMessageAttributes
     }
 
     /// <summary>
-    /// Returns the attributes as JSON for the HTTP API. The result is null if the job has none, and empty if they are stored in a
-    /// payload that is not being returned. Attributes stored in the payload are removed from it, leaving only the body.
+    /// Returns a job's SQS message attributes as JSON for the HTTP API, or null if it has none. If they are stored in the
+    /// payload, this reduces the payload to the message body, or returns an empty array if the payload was not loaded.
     /// </summary>
     public static byte[]? Extract(scoped ref JobView job)
     {

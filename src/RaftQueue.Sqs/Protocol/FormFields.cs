@@ -4,10 +4,14 @@ using System.Text;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>The fields of a form. Field names are paths, such as <c>MessageAttribute.1.Value.StringValue</c>.</summary>
+/// <summary>
+/// The parameters of a request in the SQS query protocol, which is a URL-encoded form. Field names are paths, such as
+/// <c>MessageAttribute.1.Value.StringValue</c>.
+/// </summary>
 internal sealed class FormFields : RequestFields
 {
-    // A batch of 1,000 messages with all allowed fields stays below this count, and no valid name is nested deeper.
+    // Limits against abusive forms. A valid batch of 1,000 messages has fewer than MaxFields fields, and no valid name has more
+    // than MaxParts segments.
     private const int MaxFields = 50_000;
     private const int MaxParts = 8;
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>The fields of a JSON object.</summary>
+/// <summary>The parameters of a request in the SQS JSON protocol, or of an object nested in it.</summary>
 internal sealed class JsonFields : RequestFields
 {
     private readonly JsonElement _object;
@@ -47,7 +47,7 @@ internal sealed class JsonFields : RequestFields
 
     private JsonElement? Find(string name)
     {
-        // The lookup also decodes other property names in order to compare them, which can fail.
+        // TryGetProperty may throw, because it decodes other property names, which may be invalid, to compare them.
         JsonElement value = Decoded(name, () => _object.TryGetProperty(name, out JsonElement found) ? found : default);
         return value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : value;
     }
@@ -68,7 +68,9 @@ internal sealed class JsonFields : RequestFields
         return value.EnumerateObject().Select(member => KeyValuePair.Create(Decoded(name, () => member.Name), member.Value));
     }
 
-    /// <summary>Numbers and booleans are accepted as text, because clients differ in which type they send.</summary>
+    /// <summary>
+    /// Returns a JSON value as text. Numbers and booleans are accepted too, because clients differ in which type they send.
+    /// </summary>
     private static string TextOf(string name, JsonElement value) =>
         value.ValueKind switch
         {

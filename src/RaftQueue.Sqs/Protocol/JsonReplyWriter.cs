@@ -31,7 +31,8 @@ internal sealed class JsonReplyWriter : ReplyWriter
                 reply.Text("__type", $"com.amazonaws.sqs#{error.Name}");
                 reply.Text("message", error.Message);
             }),
-            // Clients that originated with the query protocol select the exception type by that protocol's error codes.
+            // The x-amzn-query-error header carries the query protocol's error code, from which SDKs that were migrated from that
+            // protocol select the exception type.
             [
                 RequestId(requestId),
                 KeyValuePair.Create("x-amzn-query-error", $"{error.Code};{(error.IsSenderFault ? "Sender" : "Receiver")}"),

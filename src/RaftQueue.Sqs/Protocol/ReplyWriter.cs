@@ -1,8 +1,8 @@
 namespace RaftQueue.Sqs.Protocol;
 
 /// <summary>
-/// Writes the fields of a response in the protocol of its request. Lists and maps have a different name in each protocol, as in
-/// <see cref="RequestFields"/>. Empty ones are omitted.
+/// Writes the fields of an SQS response as JSON or XML, matching the request's protocol. Methods for lists and maps take two
+/// names, because the protocols name them differently. Empty ones are omitted.
 /// </summary>
 internal abstract class ReplyWriter
 {

@@ -3,7 +3,7 @@ using System.Xml;
 
 namespace RaftQueue.Sqs.Protocol;
 
-/// <summary>Writes responses in the query protocol.</summary>
+/// <summary>Writes XML responses for the older SQS query protocol.</summary>
 internal sealed class XmlReplyWriter : ReplyWriter
 {
     private const string ContentType = "text/xml";
@@ -12,7 +12,7 @@ internal sealed class XmlReplyWriter : ReplyWriter
     private static readonly XmlWriterSettings Settings = new()
     {
         Encoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
-        // XML readers normalize line endings, after which a body would no longer match its checksum.
+        // Escape line endings, because XML readers would normalize them and the body would no longer match its checksum.
         NewLineHandling = NewLineHandling.Entitize,
     };
 

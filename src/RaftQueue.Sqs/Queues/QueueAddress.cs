@@ -6,7 +6,7 @@ namespace RaftQueue.Sqs.Queues;
 /// <summary>Formats and parses SQS queue URLs and ARNs.</summary>
 internal static class QueueAddress
 {
-    /// <summary>The id of the only AWS account.</summary>
+    /// <summary>The placeholder AWS account id that appears in all queue URLs and ARNs.</summary>
     public const string Account = "000000000000";
 
     private const int ArnParts = 6;

@@ -29,7 +29,9 @@ internal static class QueueAttributes
         "RedriveAllowPolicy",
     ];
 
-    /// <summary>The stored attributes that only FIFO queues have.</summary>
+    /// <summary>
+    /// The attributes that are valid only for FIFO queues. They have no equivalent RaftQueue setting and are stored as given.
+    /// </summary>
     private static readonly string[] StoredForFifo = [ContentBasedDeduplication, DeduplicationScope, "FifoThroughputLimit"];
 
     private static readonly string[] Reported =
@@ -84,7 +86,7 @@ internal static class QueueAttributes
                     patch.SetHeader(QueueState.AttributePrefix + name, value);
                     break;
                 case Fifo:
-                    // The queue's name determines whether it is a FIFO queue.
+                    // FifoQueue is only validated, not stored, because the .fifo suffix of the name determines the queue type.
                     if (value != (QueueState.IsFifoName(queue) ? "true" : "false"))
                         throw InvalidName(value);
                     break;
@@ -135,7 +137,8 @@ internal static class QueueAttributes
             "QueueArn" => QueueAddress.ArnOf(queue.Name),
             "VisibilityTimeout" => Number((queue.Settings.Defaults.LeaseMs ?? DefaultLeaseMs) / 1000),
             "DelaySeconds" => Number((queue.Settings.Defaults.DelayMs ?? 0) / 1000),
-            // Without this setting, messages are retained forever. Clients parse the value as a 32-bit integer.
+            // A queue without a retention period keeps messages forever. Report the largest 32-bit integer in that case, because
+            // clients parse the value as one.
             "MessageRetentionPeriod" => Number(
                 Math.Min((queue.Settings.Defaults.ExpireAfterMs ?? long.MaxValue) / 1000, int.MaxValue)
             ),

@@ -20,7 +20,7 @@ internal sealed class QueueState
 
     private QueueState(byte[] name) => _name = name;
 
-    /// <summary>Gets whether the queried node knows the queue.</summary>
+    /// <summary>Gets whether the queue exists in the state that was read, which may be stale.</summary>
     public bool Exists { get; private init; }
 
     public string Name => Encoding.ASCII.GetString(_name);
@@ -57,7 +57,6 @@ internal sealed class QueueState
 
     public static bool IsFifoName(ReadOnlySpan<byte> name) => name.EndsWith(".fifo"u8);
 
-    /// <summary>Returns the state of a queue that does not exist.</summary>
     public static QueueState Empty(byte[] name) => new(name);
 
     /// <summary>Decodes the state of a queue.</summary>

@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace RaftQueue.Sqs.Queues;
 
-/// <summary>Specifies after how many receives a message moves to which dead-letter queue.</summary>
+/// <summary>
+/// The SQS redrive policy of a queue: a message moves to the dead-letter queue after it has been received <c>MaxReceives</c>
+/// times.
+/// </summary>
 internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
 {
     private const long MaxAttempts = 1_000_000;

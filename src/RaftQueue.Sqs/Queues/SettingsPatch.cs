@@ -19,7 +19,10 @@ internal sealed class SettingsPatch
     /// <summary>Sets a default for the queue's jobs.</summary>
     public void SetDefault(string name, object? value) => _defaults[name] = value;
 
-    /// <summary>Stores a value that has no RaftQueue setting. See <see cref="QueueState.AttributePrefix"/>.</summary>
+    /// <summary>
+    /// Stores an SQS attribute or tag in the queue's default job headers, because it has no equivalent RaftQueue setting. See
+    /// <see cref="QueueState.AttributePrefix"/>.
+    /// </summary>
     public void SetHeader(string name, string? value) => _headers[name] = value;
 
     /// <summary>Returns the body of a <see cref="PutQueueCommand"/>.</summary>

@@ -26,7 +26,9 @@ internal static partial class LinuxCalls
     public const int AdviceWillNeed = 3;
     public const int AdviceDoNotNeed = 4;
 
-    /// <summary>RWF_NOWAIT.</summary>
+    /// <summary>
+    /// The RWF_NOWAIT flag of preadv2, which makes a read fail instead of blocking if the data is not in the page cache.
+    /// </summary>
     public const int ReadWithoutWaiting = 8;
 
     public const int LockExclusiveNonBlocking = 2 | 4;
@@ -40,7 +42,7 @@ internal static partial class LinuxCalls
             name == Libc ? NativeLibrary.GetMainProgramHandle() : IntPtr.Zero
         );
 
-    /// <summary>struct iovec.</summary>
+    /// <summary>The C <c>struct iovec</c>, which describes one buffer of a vectored read.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public unsafe struct IoVector
     {

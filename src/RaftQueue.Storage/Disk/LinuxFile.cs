@@ -5,17 +5,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage;
 
-/// <summary>One open file of <see cref="LinuxDisk"/>.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : SystemFile(path, handle)
 {
     private const int PageBytes = 4096;
 
     /// <summary>
-    /// Whether the file is read randomly, in which case it is written one page at a time. The page cache keeps the data of one
-    /// write call in a single large folio, and retains all of it while any part is in use. For a file of scattered pages, only a
-    /// fraction of the cache would then be useful, and a single free page could not be dropped. The disk still receives adjacent
-    /// pages together.
+    /// Whether the file was advised for random reads, in which case it is written one page at a time. Linux caches the data of
+    /// one large write as a single unit (a folio) and cannot evict part of it, so a few hot pages would keep many cold ones in
+    /// memory. The kernel still merges adjacent pages when it writes them to disk.
     /// </summary>
     private bool _readAtRandom;
 
@@ -80,7 +78,7 @@ internal sealed unsafe class LinuxFile(string path, SafeFileHandle handle) : Sys
 
         if (advice == DiskAdvice.RandomReads)
             Volatile.Write(ref _readAtRandom, true);
-        // The result only indicates whether the kernel accepted the advice. A disk error is reported by the read itself.
+        // Ignore the result, because the advice is only a hint. A disk error is reported by the read itself.
         _ = LinuxCalls.Advise(Handle, offset, length, number);
     }
 

@@ -40,7 +40,10 @@ public sealed class PortableDisk : SystemDisk
         }
     }
 
-    /// <summary>EWOULDBLOCK on Linux and macOS, or ERROR_SHARING_VIOLATION on Windows.</summary>
+    /// <summary>
+    /// Returns whether the error means that another process holds the lock: EWOULDBLOCK on Linux and macOS, or
+    /// ERROR_SHARING_VIOLATION on Windows.
+    /// </summary>
     private static bool IsHeld(int errno) => errno is 11 or 35 or 32;
 
     private static SafeFileHandle OpenHandle(string path, FileMode mode, FileShare share) =>

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The base class for the operating system's disk. It implements the operations that the runtime handles well on every platform.
-/// Thread-safe.
+/// The base class for <see cref="IDisk"/> implementations that use the real file system. It implements the operations for which
+/// .NET's file APIs are sufficient on every platform. Thread-safe.
 /// </summary>
 public abstract class SystemDisk : IDisk
 {

@@ -4,7 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// The base class for open files. It implements the operations that the runtime handles well on every platform.
+/// The base class for open files on the real file system. It implements the operations for which .NET's file APIs are sufficient
+/// on every platform.
 /// </summary>
 internal abstract class SystemFile(string path, SafeFileHandle handle) : IDiskFile
 {

@@ -4,12 +4,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Combines pending operations into one write batch. The result is the buffers of a gather write, which include the entries' own
-/// arrays. The builder is reused, so the buffers are valid only until the next <see cref="Start"/>.
+/// Combines pending log operations into one batch for a single vectored write. The resulting buffers reference the entries' own
+/// arrays instead of copying them. The builder is reused, so the buffers are valid only until the next <see cref="Start"/>.
 /// </summary>
 internal sealed class BatchBuilder(int shards)
 {
-    /// <summary>The data size at which a batch is full. It keeps every write short.</summary>
+    /// <summary>The data size at which a batch accepts no more entries, which bounds the duration of a write.</summary>
     private const int FullBytes = 4 * 1024 * 1024;
 
     private const int MaxRecords = 4096;
@@ -50,7 +50,10 @@ internal sealed class BatchBuilder(int shards)
         _parts.Add(default);
     }
 
-    /// <summary>Adds a restart record. Returns false if the batch is full.</summary>
+    /// <summary>
+    /// Adds a record that restarts a shard's log after <paramref name="position"/>, for a checkpoint received from another node.
+    /// Returns false if the batch is full.
+    /// </summary>
     public bool TryAddRestart(ShardId shard, LogPosition position)
     {
         if (!HasCapacity(0))
@@ -59,7 +62,10 @@ internal sealed class BatchBuilder(int shards)
         return true;
     }
 
-    /// <summary>Adds as many entries of an append as fit. Returns the record for them, or null if none fit.</summary>
+    /// <summary>
+    /// Adds as many of the append operation's remaining entries as fit, and advances the operation past them. Returns the record
+    /// that describes them, or null if none fit.
+    /// </summary>
     public BatchRecord? AddRun(WalOperation append)
     {
         LogPosition before = append.Position;

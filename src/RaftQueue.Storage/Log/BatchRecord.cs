@@ -4,10 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// One change that a batch makes to a shard. A run is <see cref="Count"/> entries starting at <see cref="Index"/>, which occupy
-/// <see cref="Bytes"/> bytes of the batch's data and follow an entry of <see cref="Term"/>. They supersede all of the shard's
-/// entries from that index on. A restart has no data and means that the log begins after <see cref="Index"/> of
-/// <see cref="Term"/>, because a checkpoint was received.
+/// One change that a write batch makes to a shard's log. There are two kinds. A run appends <see cref="Count"/> entries starting
+/// at <see cref="Index"/>, replacing any existing entries from that index on; the entries occupy <see cref="Bytes"/> bytes of the
+/// batch's data, and <see cref="Term"/> is the term of the preceding entry. A restart has no data and makes the log begin after
+/// the position (<see cref="Term"/>, <see cref="Index"/>), because a checkpoint was received.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly record struct BatchRecord(
@@ -29,7 +29,7 @@ internal readonly record struct BatchRecord(
     /// <summary>Gets the end of the shard's log after this record.</summary>
     public LogPosition Last => Kind == BatchRecordKind.Restart ? new(Term, Index) : new(LastTerm, Index + (Count - 1));
 
-    /// <summary>Gets the entry that precedes a run.</summary>
+    /// <summary>Gets the position of the log entry just before this record's first entry. Valid only for a run.</summary>
     public LogPosition Before => new(Term, Index.Previous);
 
     public void Write(Span<byte> into)

@@ -1,6 +1,8 @@
 namespace RaftQueue.Storage;
 
-/// <summary>See <see cref="BatchRecord"/>.</summary>
+/// <summary>
+/// Whether a <see cref="BatchRecord"/> appends entries (a run) or restarts the shard's log at a received checkpoint.
+/// </summary>
 internal enum BatchRecordKind : byte
 {
     Run = 1,

@@ -16,10 +16,9 @@ internal sealed class EntrySlots
 
     public int Count { get; private set; }
 
-    /// <summary>Gets the number of entries for which memory is allocated.</summary>
     public int Capacity => _ring.Length;
 
-    /// <summary>Gets the position of the entry before the first one.</summary>
+    /// <summary>Gets the term and index of the log entry that precedes the first stored one.</summary>
     public LogPosition Base { get; private set; }
 
     public LogIndex FirstIndex => Base.Index.Next;

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Receives notifications about what has become durable. All calls are made on the WAL loop. Except at the end of a batch, they
-/// must only hand the work off.
+/// Receives notifications from the write-ahead log about what has become durable. All methods are called on the WAL loop. Except
+/// for <see cref="EndOfBatch"/>, they must only pass the notification on and return immediately.
 /// </summary>
 public interface IWalListener
 {
@@ -21,9 +21,12 @@ public interface IWalListener
     /// </summary>
     void EndOfBatch() { }
 
-    /// <summary>Reports that this hard state of the shard, or a newer one, is durable in both copies.</summary>
+    /// <summary>Reports that the shard's term and vote, or newer ones, are durable in both hard state files.</summary>
     void HardStatePersisted(ShardId shard, HardState state);
 
-    /// <summary>Reports whether only the reserved segments are left. See <see cref="WriteAheadLog.IsFull"/>.</summary>
+    /// <summary>
+    /// Reports that the disk has become full, so that the log is running on its reserve of preallocated segments, or that space
+    /// is available again. See <see cref="WriteAheadLog.IsFull"/>.
+    /// </summary>
     void DiskFullChanged(bool full);
 }

@@ -11,11 +11,12 @@ internal sealed class Segment(long sequence, string path, IDiskFile file, long b
 
     public IDiskFile File { get; } = file;
 
-    /// <summary>Gets the offset up to which batches may be written.</summary>
+    /// <summary>Gets the usable size of the segment file. Batches must end at or before this offset.</summary>
     public long Bytes { get; } = bytes;
 
     /// <summary>
-    /// Gets or sets the number of active readers, which prevent the file from being recycled. Guarded by the store's lock.
+    /// Gets or sets the number of active readers. The file is not recycled while there are any. Guarded by the lock of
+    /// <c>SegmentStore</c>.
     /// </summary>
     public int Readers { get; set; }
 }

@@ -3,13 +3,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Refills the log's reserve of zero-filled segments on a separate loop, so that writers do not wait for zero-filling. It pauses
-/// between slices to leave the disk to the log's fsync. If it falls behind, the WAL loop creates a segment itself. A
-/// <see cref="DiskException"/> thrown by <see cref="RunOnce"/> stops the process, as it does on the WAL loop.
+/// Refills the log's reserve of zero-filled segment files on a separate loop, so that writers do not wait for zero-filling. It
+/// fills a file in small slices and pauses between them, so that it does not delay the log's fsync. If it falls behind, the WAL
+/// loop creates a segment itself. A <see cref="DiskException"/> thrown by <see cref="RunOnce"/> stops the process, as it does on
+/// the WAL loop.
 /// </summary>
 internal sealed class SegmentPreparation(SegmentStore segments, IClock clock, Action changed) : ILoopBody
 {
-    /// <summary>The pause after a slice, as a multiple of the time that the slice took.</summary>
+    /// <summary>
+    /// How long to pause after zero-filling one slice of a file, as a multiple of the time that the slice took.
+    /// </summary>
     private const int PauseFactor = 2;
 
     private bool _stopped;

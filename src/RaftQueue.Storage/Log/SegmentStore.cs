@@ -4,10 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Manages the segment files: those in the log, and zero-filled spares. Disk space is allocated only here, so ENOSPC does not
-/// lose a write, and the log continues on the spares. Used only by the WAL loop, except for <see cref="TryAcquire"/>,
-/// <see cref="Return"/> and <see cref="PrepareSlice"/>. <see cref="SegmentPreparation"/> calls the latter on its own loop, and
-/// the WAL loop calls it when no spare is left.
+/// Manages the WAL's segment files: those in the log, and preallocated spares. All disk space is allocated in advance as spares,
+/// so a full disk never fails a log write, and the log continues until the spares are used up. Only the WAL loop may use this
+/// class, except for <see cref="TryAcquire"/>, <see cref="Return"/> and <see cref="PrepareSlice"/>, which are thread-safe.
 /// </summary>
 internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions options) : IDisposable
 {
@@ -29,13 +28,17 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     private long _retryAt;
     private bool _full;
 
-    /// <summary>Gets whether allocating a segment to refill the reserve has failed. Thread-safe.</summary>
+    /// <summary>
+    /// Gets whether the disk is full, meaning that there was no space to refill the reserve of spare segments. Thread-safe.
+    /// </summary>
     public bool IsFull => Volatile.Read(ref _full);
 
-    /// <summary>Gets whether the running log has no spare left. Thread-safe.</summary>
+    /// <summary>
+    /// Gets whether the log has used up its spare segments, apart from those set aside for the next startup. Thread-safe.
+    /// </summary>
     public bool IsExhausted => SpareCount <= options.StartSegments;
 
-    /// <summary>Gets whether no spare is left at all, not even for the next start.</summary>
+    /// <summary>Gets whether no spare segment is left, not even one set aside for the next startup.</summary>
     public bool IsEmpty => SpareCount == 0;
 
     /// <summary>
@@ -94,7 +97,6 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         }
     }
 
-    /// <summary>Returns the path of the segment with the given sequence number.</summary>
     public string PathOf(long sequence) => Path.Combine(walDirectory, SegmentHeader.FileName(sequence));
 
     /// <summary>
@@ -119,9 +121,10 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     }
 
     /// <summary>
-    /// Zero-fills one slice of a missing spare. Returns the time of the next run: <paramref name="now"/> to continue immediately,
-    /// a later time if the disk is full, or never if the reserve is complete. Thread-safe; concurrent callers take turns on the
-    /// same file. A crash leaves a file shorter than a segment, which the next start deletes.
+    /// Zero-fills the next slice of a new spare segment if the reserve is incomplete. Returns when to call again:
+    /// <paramref name="now"/> to continue immediately, a later time if the disk is full, or never if the reserve is complete.
+    /// Thread-safe; concurrent callers take turns on the same file. A crash leaves a file shorter than a segment, which the next
+    /// start deletes.
     /// </summary>
     public long PrepareSlice(long now)
     {
@@ -157,7 +160,10 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
         return now;
     }
 
-    /// <summary>Frees the file of a segment that recovery has copied entirely into the newest one.</summary>
+    /// <summary>
+    /// Removes a segment from the log and recycles its file, after recovery has copied all of its contents into the newest
+    /// segment.
+    /// </summary>
     public void DiscardReplaced(long sequence)
     {
         Segment replaced;

@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Tracks which segments hold one shard's written entries, as (segment, first index) items that increase in both values. An item
-/// covers the entries up to the next item's first index. Only the WAL loop uses it, so it is never ahead of the disk.
+/// Tracks which segments hold one shard's entries, to determine which segments can be recycled. Each item is a segment and the
+/// first index written to it, and covers the entries up to the next item's first index. Only the WAL loop updates it, so it
+/// reflects only entries that have been written.
 /// </summary>
 internal sealed class SegmentUse
 {
@@ -24,8 +25,8 @@ internal sealed class SegmentUse
     public void Clear() => _items.Clear();
 
     /// <summary>
-    /// Returns the oldest segment with an entry after <paramref name="released"/>, or null if <paramref name="last"/> has been
-    /// released too.
+    /// Returns the oldest segment that holds an entry which the shard still needs, meaning one after index
+    /// <paramref name="released"/>. Returns null if all entries through <paramref name="last"/> have been released.
     /// </summary>
     public long? OldestNeeded(LogIndex released, LogIndex last)
     {

@@ -23,14 +23,17 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     private const int MaxPrefetches = 16;
 
     /// <summary>
-    /// How often a prefetched read may find its data missing. After that the read blocks, so that a disk error is detected.
+    /// How many times a non-blocking read may find its prefetched data still missing from the page cache. After that the read
+    /// blocks, so that a disk error is detected.
     /// </summary>
     private const int MaxTries = 100;
 
     private const int ObjectOverheadBytes = 160;
 
     private readonly Lock _gate = new();
-    private readonly List<(WalPosition Place, int Tries)> _prefetches = []; // used only by the replica loop
+
+    // Used only by the replica loop, so it needs no lock.
+    private readonly List<(WalPosition Place, int Tries)> _prefetches = [];
     private LogIndex _cachedFrom = slots.Last.Index.Next;
     private long _cachedBytes;
 
@@ -56,7 +59,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Gets the size in bytes of the entries cached in memory.</summary>
+    /// <summary>Gets the memory used by the cached entries in bytes, including object overhead.</summary>
     public long CachedBytes
     {
         get
@@ -127,8 +130,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>
-    /// Makes the entries visible, replacing all entries from the first one's index on. Returns the position of the preceding
-    /// entry.
+    /// Adds entries to the in-memory log so that readers see them immediately, replacing any existing entries from the first
+    /// one's index on. Returns the position of the preceding entry.
     /// </summary>
     public LogPosition Append(LogEntry[] entries)
     {
@@ -179,8 +182,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>
-    /// Makes the log begin after <paramref name="position"/>. Returns true if all entries were dropped, and false if a matching
-    /// tail is kept.
+    /// Discards all entries and makes the log begin after <paramref name="position"/>, unless the log already contains that
+    /// position. Returns true if the entries were discarded, and false if nothing changed.
     /// </summary>
     public bool RestartAt(LogPosition position)
     {
@@ -200,7 +203,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     {
         lock (_gate)
         {
-            // The entry has since been superseded or released, so it will not be read.
+            // Skip an entry that was replaced or released while it was being written, because it will never be read.
             if (!slots.Holds(entry.Index))
                 return;
             ref EntrySlot slot = ref slots.At(entry.Index);
@@ -221,7 +224,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>
-    /// Returns the memory used by an entry. The object overhead matters, because many entries are barely larger than it.
+    /// Estimates the memory used by a cached entry. The estimate includes .NET's object overhead, which is significant for small
+    /// entries.
     /// </summary>
     private static long CostOf(LogEntry entry) => entry.SizeBytes + ObjectOverheadBytes;
 
@@ -293,8 +297,9 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>
-    /// Prefetches the data from this position on, and returns true after too many tries. The prefetch is repeated on every try,
-    /// because the page cache may have evicted the data.
+    /// Asks the kernel to prefetch the data at this position. Returns false if the caller should try again later, or true if it
+    /// should do a blocking read because <see cref="MaxTries"/> was exceeded. The prefetch is repeated on every try, because the
+    /// page cache may have evicted the data.
     /// </summary>
     private bool PrefetchOrGiveUp(Segment segment, WalPosition position)
     {

@@ -1,6 +1,6 @@
 namespace RaftQueue.Storage;
 
-/// <summary>Constants and file names shared by the parts of the log.</summary>
+/// <summary>Constants and file naming rules of the write-ahead log's on-disk format.</summary>
 internal static class WalFormat
 {
     /// <summary>

@@ -1,6 +1,9 @@
 namespace RaftQueue.Storage;
 
-/// <summary>See <see cref="WalOperation"/>.</summary>
+/// <summary>
+/// The kinds of work for the WAL loop: append entries, save a term and vote, release entries that a checkpoint covers, or restart
+/// the log at a received checkpoint.
+/// </summary>
 internal enum WalOperationKind
 {
     Append,

@@ -15,14 +15,14 @@ public sealed record WalOptions
     public int ReserveSegments { get; init; } = 2;
 
     /// <summary>
-    /// Gets the number of additional segments reserved for startup, in case the log has used all others. A start frees one
-    /// segment for each that it takes.
+    /// Gets the number of additional spare segments that only recovery may use, so that the node can restart on a full disk.
+    /// Recovery frees one segment for each that it takes.
     /// </summary>
     public int StartSegments { get; init; } = 1;
 
     /// <summary>
-    /// Gets the number of segments, in the log and spare, that are kept for reuse instead of being deleted. Deleting and
-    /// zero-filling files delays log writes. More segments are kept only while the log needs them.
+    /// Gets the total number of segment files, in use or spare, up to which freed segments are reused instead of deleted. Reuse
+    /// avoids deleting and zero-filling files, which delays log writes. The log may exceed this number while it needs the space.
     /// </summary>
     public int KeepSegments { get; init; } = 10;
 

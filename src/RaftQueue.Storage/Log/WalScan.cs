@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Reads an entire log without modifying it. An invalid batch counts as corruption if later data proves that it was synced:
-/// either a later batch records this, or there is a next segment. Otherwise it is a torn tail, and the log ends before it.
+/// Reads an entire write-ahead log without modifying it. An invalid batch counts as corruption if it is known to have been
+/// synced, because a later batch records this or a next segment exists. Otherwise it is treated as a write that a crash
+/// interrupted (a torn tail), and the log ends before it.
 /// </summary>
 internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDisposable
 {
@@ -27,9 +28,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     public List<BatchHeader> NewestBatches { get; } = [];
 
     /// <summary>
-    /// Gets a description of the problem if the newest segment's file is shorter than its original size or the minimum segment
-    /// size. Synced batches may then be lost, and there is no way to determine which. For an older segment, the next segment
-    /// records where it ended.
+    /// Gets a description of the problem if the newest segment file has been truncated, or null if it has not. Truncation may
+    /// have lost synced batches, and unlike for older segments, no successor records where this one ended.
     /// </summary>
     public string? Truncation { get; private set; }
 
@@ -91,8 +91,9 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>
-    /// Follows the links back from the newest segment. A missing file was most likely recycled, but if it was lost, the earlier
-    /// files still hold valid entries. They are therefore read too, which is harmless if all their entries are released.
+    /// Builds <see cref="Chain"/> by following each segment header's link to its predecessor, starting from the newest segment.
+    /// If a predecessor is missing, the chain continues with the next older file, which may still hold valid entries if the
+    /// missing one was lost rather than recycled.
     /// </summary>
     private void LinkChain()
     {
@@ -108,7 +109,10 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
         Chain.Reverse();
     }
 
-    /// <summary>Returns whether a batch proves that this segment's unreadable header was synced.</summary>
+    /// <summary>
+    /// For a segment whose header is unreadable, returns whether one of its batches proves that the header was synced, which
+    /// makes it corruption rather than an interrupted write.
+    /// </summary>
     private static bool WasHeaderSynced(ScannedSegment file) =>
         file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence)
             is not null;
@@ -211,7 +215,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>
-    /// Applies a batch. Returns false and applies nothing if the data does not match the entries that the records describe.
+    /// Replays one batch into the shards' state. Returns false and applies nothing if the batch's data does not match the entries
+    /// that its records describe.
     /// </summary>
     private bool TryApply(ScannedSegment segment, BatchHeader batch)
     {

@@ -18,15 +18,15 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private readonly SegmentUse[] _use = [.. log.Shards.Select(shard => UseOf(shard.Slots))];
     private readonly bool[] _touched = new bool[logs.Length];
 
-    // The released index of each shard according to the written batches. Segments are recycled only for releases that are also
-    // synced.
+    // The index up to which each shard has released its entries, as written and as synced. Only synced releases allow segments to
+    // be recycled.
     private readonly LogIndex[] _writtenReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly LogIndex[] _syncedReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly long[] _durable = [.. log.Shards.Select(shard => shard.Row.Last.Index.Value)];
     private readonly int[] _pinned = new int[logs.Length];
 
-    // Space kept free for sync marks at the end of a segment. It lets a release become durable when the disk is otherwise full,
-    // even after a start, which writes two marks.
+    // Space kept free at the end of a segment for sync marks (see WriteMark), so that a release can become durable when the disk
+    // is otherwise full. It also covers the two marks that recovery writes.
     private readonly long _markReserve = Math.Max(
         4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)),
         segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes
@@ -43,11 +43,12 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public bool IsSynced => _syncedTo == _end;
 
-    /// <summary>Gets whether there is a write or release that no sync mark covers.</summary>
+    /// <summary>Gets whether entries were written or released since the last sync mark; see <see cref="WriteMark"/>.</summary>
     public bool NeedsMark { get; private set; }
 
     /// <summary>
-    /// Gets whether the last batch is a sync mark that covers all entries, so that none of them can be mistaken for a torn tail.
+    /// Gets whether the log ends with a sync mark (see <see cref="WriteMark"/>), so that recovery would report an unreadable
+    /// entry as corruption instead of mistaking it for an interrupted write.
     /// </summary>
     public bool IsMarked { get; private set; }
 
@@ -63,14 +64,15 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public void Add(WalOperation operation)
     {
-        // A release of written entries bypasses the queue, because it is what frees space when queued entries do not fit.
+        // A release of entries that are already written bypasses the queue, because it may free the space that the queued entries
+        // are waiting for.
         if (operation.Kind == WalOperationKind.Release && operation.Position.Index <= _rows[operation.Shard.Value].Last.Index)
         {
             ApplyRelease(operation);
             return;
         }
 
-        // Update the row before the restart's batch is started, so that the floor is stored in the same batch.
+        // Set the vote floor now, before the restart is added to a batch, so that both become durable in the same batch.
         ref ShardRow row = ref _rows[operation.Shard.Value];
         if (!row.Floor.IsUpToDateWith(operation.Floor))
             row = row with { Floor = operation.Floor };
@@ -117,8 +119,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>
-    /// Writes and syncs a sync mark, which is a batch without records. Returns false if there is no space. The last of the space
-    /// is reserved for releases.
+    /// Writes and syncs a sync mark: a batch without entries, which records the latest releases and proves to recovery how far
+    /// the log was synced. Returns false if there is no space. A mark may use the reserved space at the end of a segment only if
+    /// it records a new release.
     /// </summary>
     public bool WriteMark()
     {
@@ -197,8 +200,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>
-    /// Applies the releases at the front of the queue, which only change the rows of the next batch. Returns false if nothing is
-    /// left to write.
+    /// Dequeues and applies the releases at the front of the queue. They need no record of their own, because the next batch's
+    /// shard rows carry them. Returns whether any operations remain.
     /// </summary>
     private bool TakeReleases()
     {
@@ -248,7 +251,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>
-    /// Lowers the durable index, because the synced entries after <paramref name="last"/> are no longer part of the log.
+    /// Lowers a shard's durable index to at most <paramref name="last"/>, because the entries after it are being replaced.
     /// </summary>
     private void Supersede(int shard, LogIndex last)
     {
@@ -264,7 +267,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         if (!_segments.TryActivate(old.Sequence + 1, clock.MonotonicMicroseconds))
             return false;
 
-        // The new segment's header records where the old one ends, which implies that the old one is fully synced.
+        // Sync the old segment first, because recovery treats the new segment's header as proof that the old one is fully synced.
         if (!IsSynced)
             Sync(old);
         Segment segment = _segments.Newest;

@@ -14,7 +14,10 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     /// <summary>In quorum-memory mode, the maximum time before written entries are synced.</summary>
     private const long MemorySyncMicroseconds = 40_000;
 
-    /// <summary>The idle time after which the log writes a sync mark.</summary>
+    /// <summary>
+    /// How long the log must be idle before it writes a sync mark, an empty batch that lets recovery distinguish corruption of
+    /// the last entries from an interrupted write.
+    /// </summary>
     internal const long SyncMarkIdleMs = 100;
 
     private const long FullRetryMicroseconds = 100_000;
@@ -68,14 +71,14 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     public ILoopBody Preparation { get; }
 
     /// <summary>
-    /// Gets whether no segment can be allocated beyond the reserve. While this is true, the node should reject new work but keep
-    /// finishing jobs and trimming. Thread-safe.
+    /// Gets whether the disk is full, so that the log is running on its reserve of preallocated segments. While this is true, the
+    /// node should reject new work but keep finishing jobs and trimming the log. Thread-safe.
     /// </summary>
     public bool IsFull => _segments.IsFull;
 
     /// <summary>
-    /// Gets whether the next start would detect corruption of any written entry instead of mistaking it for a torn tail. Valid
-    /// only between slices.
+    /// Gets whether recovery would detect corruption of any written entry instead of mistaking it for an interrupted write. Valid
+    /// only while <see cref="RunOnce"/> is not running.
     /// </summary>
     internal bool IsMarked => _writer.IsMarked;
 
@@ -198,7 +201,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         );
     }
 
-    /// <summary>Queues a hard state. It is written and synced to both copies, and then reported in call order.</summary>
+    /// <summary>Queues a shard's term and vote to be made durable. The listener is notified afterwards, in call order.</summary>
     public void SaveHardState(ShardId shard, HardState state) =>
         Enqueue(new WalOperation(WalOperationKind.HardState, shard, _clock.MonotonicMicroseconds) { HardState = state });
 
@@ -214,12 +217,12 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// Makes the log begin after <paramref name="index"/>, once a received checkpoint is durable. Later entries are kept if the
-    /// log contains that exact entry. Otherwise all entries are dropped.
+    /// Makes the shard's log begin after <paramref name="index"/>. Call this once a checkpoint received from another node is
+    /// durable. Later entries are kept if the log contains that exact entry; otherwise all entries are dropped.
     /// </summary>
     /// <param name="floor">
-    /// The end of a log whose entries are being abandoned. It becomes durable with the restart, and every start reports it as the
-    /// vote floor until the log reaches it again.
+    /// The end of the old log, if its entries are being abandoned. It is stored with the restart and reported as
+    /// <c>RecoveredShard.VoteFloor</c> at every startup until the log reaches it again.
     /// </param>
     public void RestartAt(ShardId shard, LogIndex index, Term term, (Term Term, LogIndex Index)? floor = null)
     {
@@ -306,7 +309,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         long now = _clock.MonotonicMicroseconds;
         long next = _writer.IsSynced ? ILoopBody.Never : SyncWhenDue(now);
 
-        // If there is no segment for the pending operations, a mark that records the latest releases may free one.
+        // If the pending operations found no disk space, making the latest releases durable with a sync mark may free a segment
+        // for them.
         bool again = wrote || (_writer.HasPending && _writer.HasUnwrittenRelease && _writer.WriteMark());
         _writer.Trim();
         if (_writer.HasPending)
@@ -355,8 +359,9 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// Saves hard states before all entries, even those queued earlier. A newer term with an older log is safe, because a lost
-    /// message has the same effect. But the log must never contain entries of a term that the node has not persisted.
+    /// Saves pending terms and votes before any entries, even entries that were queued earlier, because the log must never
+    /// contain entries of a term that the node has not persisted. The reverse, a newer term with an older log, is safe: a lost
+    /// message has the same effect.
     /// </summary>
     private void SaveHardStates()
     {

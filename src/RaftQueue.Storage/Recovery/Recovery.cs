@@ -3,10 +3,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Makes a log usable again, however its process exited. After a killed process or a failed fsync, records may be readable
-/// without being durable. Everything after the newest sync mark is therefore copied into a fresh segment and synced before it is
-/// used. The fresh segment's header is written last. It links the segment into the chain, which also cuts off what followed the
-/// mark in the old segment. Until that header is durable, the old log is unchanged.
+/// Recovers the write-ahead log at startup, however the previous process exited. After a kill or a failed fsync, data may be
+/// readable from the page cache without being durable. Everything after the last position known to be synced is therefore copied
+/// into a fresh segment and synced. The fresh segment's header is written last and makes the copy replace the old tail, so a
+/// crash during recovery leaves the old log unchanged.
 /// </summary>
 internal static class Recovery
 {
@@ -48,9 +48,9 @@ internal static class Recovery
     }
 
     /// <summary>
-    /// Rewrites and syncs the newest segment's header, which a crashed process may have written without syncing. The segment that
-    /// it replaces is no longer in the chain and is about to be reused, which is safe only if the header is durable. The data
-    /// that the header covers was synced before the header was written.
+    /// Rewrites and syncs the newest segment's header, which a crashed process may have written without syncing. If that header
+    /// replaced an older segment, the older file is about to be reused, which is safe only once the header is durable. The
+    /// segment's data was already synced before the header was written.
     /// </summary>
     private static void SyncNewestHeader(WalScan scan)
     {
@@ -89,16 +89,17 @@ internal static class Recovery
     }
 
     /// <summary>
-    /// Returns whether the newest segment is copied entirely and removed from the chain. This is required if the sync mark is not
-    /// inside it, because its header may be readable without being durable. It is also done if the segment holds little data or
-    /// no spare is left, so that repeated restarts do not consume the reserve of a full disk. In that case, a log with corruption
-    /// is left in place as evidence.
+    /// Returns whether recovery copies all of the newest segment and discards it, instead of copying only its unsynced tail. This
+    /// is required if no part of it is known to be synced, because its header may not be durable. It is also done if the segment
+    /// holds little data or no spare is left, so that repeated restarts do not consume the reserve of a full disk. These last two
+    /// reasons do not apply if the log has corruption, because the segment is then kept as evidence.
     /// </summary>
     private static bool Replaces(WalScan scan, ScannedSegment old, int mark, bool isLarge) =>
         old.Header is not null && (mark == SegmentHeader.Size || (scan.Corruptions.Count == 0 && !isLarge));
 
     /// <summary>
-    /// Returns the batches to copy. Sync marks are skipped, because the mark that follows the copy supersedes them.
+    /// Returns the batches from <paramref name="copyFrom"/> on that recovery must copy. Sync marks (batches without records) are
+    /// skipped, because a new one is written after the copy.
     /// </summary>
     private static IEnumerable<BatchHeader> TailFrom(WalScan scan, WalPosition copyFrom) =>
         scan.NewestBatches.Where(batch => batch.Position >= copyFrom && batch.Records.Length > 0);
@@ -106,7 +107,9 @@ internal static class Recovery
     private static int MarkIn(WalScan scan, ScannedSegment old) =>
         scan.SyncedTo.Segment == old.Sequence ? Math.Min(scan.SyncedTo.Offset, scan.End) : SegmentHeader.Size;
 
-    /// <summary>Enlarges the fresh segment if the tail comes from a larger segment.</summary>
+    /// <summary>
+    /// Enlarges the fresh segment if the copied tail would not fit, as can happen if the old segment was larger.
+    /// </summary>
     private static Segment EnsureSpace(SegmentStore store, Segment fresh, int tailBytes, WalOptions options)
     {
         long markBytes = WalFormat.RoundUp(BatchHeader.SizeOf(options.Shards, 0));

@@ -3,10 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Storage;
 
 /// <summary>
-/// Rebuilds one shard's log from its records. While all batches are readable, there is a single run of entries. After an
-/// unreadable batch, records that do not connect to the known entries start an island (a disconnected run), and the rows of later
-/// batches determine which island the log continued from. The end of the log according to the batches is tracked separately from
-/// the entries that were found.
+/// Rebuilds one shard's log while the WAL is scanned. Normally the entries form one contiguous range. After an unreadable batch,
+/// entries that do not connect to the known ones start a separate range (an "island"), and later batches determine which range
+/// the log continued from. Comparing the entries found with the log end that the batches record reveals what was lost.
 /// </summary>
 internal sealed class ReplayedShard
 {
@@ -14,25 +13,29 @@ internal sealed class ReplayedShard
     private bool _seen;
     private LogIndex _relocateNext;
 
-    /// <summary>Gets the latest state of the shard that the batches record.</summary>
+    /// <summary>
+    /// Gets the shard's state according to the batch headers scanned so far, regardless of whether the entries were readable.
+    /// </summary>
     public ShardRow Recorded { get; private set; }
 
     /// <summary>Gets the entries that the node may use. Set by <see cref="Finish"/>.</summary>
     public EntrySlots Slots { get; private set; } = new();
 
     /// <summary>
-    /// Gets the vote floor: the end of the entries that the batches record but that are missing, or an earlier floor that the log
-    /// has not reached yet.
+    /// Gets the vote floor (see <c>RecoveredShard.VoteFloor</c>): where the log ended before entries were lost, in this recovery
+    /// or an earlier one. It is zero if no entries are missing.
     /// </summary>
     public LogPosition Floor { get; private set; }
 
-    /// <summary>Gets whether this scan found that required entries are lost.</summary>
+    /// <summary>Gets whether this scan found that entries which no checkpoint covers are missing.</summary>
     public bool IsCorrupt { get; private set; }
 
-    /// <summary>Gets the row that the next batch will record for the shard.</summary>
+    /// <summary>Gets the shard's recovered state, in the form that the next batch header will store.</summary>
     public ShardRow Row => new(Slots.Base, Slots.Last, Floor);
 
-    /// <summary>Applies a batch's row, which describes the shard before that batch.</summary>
+    /// <summary>
+    /// Applies the shard state stored in a batch header, which describes the shard before that batch's own records.
+    /// </summary>
     public void ApplyRow(ShardRow row)
     {
         if (!_seen)
@@ -48,7 +51,10 @@ internal sealed class ReplayedShard
         Recorded = row;
     }
 
-    /// <summary>Starts a run, whose entries are then passed to <see cref="Add"/>.</summary>
+    /// <summary>
+    /// Prepares to replay an append record, dropping any entries that it replaces. The caller then passes each of its entries to
+    /// <see cref="Add"/>.
+    /// </summary>
     public void BeginRun(BatchRecord run)
     {
         ContinueFrom(run.Before);
@@ -65,7 +71,9 @@ internal sealed class ReplayedShard
         Recorded = new ShardRow(record.Last, record.Last, Recorded.Floor).EndingAt(record.Last);
     }
 
-    /// <summary>Applies a record whose entries cannot be read.</summary>
+    /// <summary>
+    /// Replays a record from a batch whose data is corrupt. The recorded end of the log advances, but no entries are added.
+    /// </summary>
     public void ApplyLost(BatchRecord record)
     {
         if (record.Kind == BatchRecordKind.Restart)
@@ -78,7 +86,10 @@ internal sealed class ReplayedShard
         }
     }
 
-    /// <summary>Determines which entries the node has and which are missing.</summary>
+    /// <summary>
+    /// Completes the replay by setting <see cref="Slots"/> to the usable entries and, if any are missing, setting
+    /// <see cref="IsCorrupt"/> and <see cref="Floor"/>.
+    /// </summary>
     public void Finish()
     {
         LogPosition released = Recorded.Released;
@@ -118,7 +129,8 @@ internal sealed class ReplayedShard
     }
 
     /// <summary>
-    /// Truncates the newest run that contains the position after that position. If no run contains it, starts an island there.
+    /// Makes the replay continue after <paramref name="position"/>. Selects the newest range of entries that contains the
+    /// position and truncates it there, or starts a new, disconnected range if none does.
     /// </summary>
     private void ContinueFrom(LogPosition position)
     {

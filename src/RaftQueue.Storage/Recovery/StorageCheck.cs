@@ -35,7 +35,8 @@ public static class StorageCheck
         }
         catch (NodeIdentityMismatchException otherFormat)
         {
-            problems.Add(otherFormat.Message); // files in another format cannot be interpreted
+            // Skip the remaining checks, because files in another format cannot be interpreted.
+            problems.Add(otherFormat.Message);
         }
 
         return new CheckReport(problems, notes, logs);

@@ -18,8 +18,8 @@ internal interface IControlMessage
 }
 
 /// <summary>
-/// Encodes the messages that open and close connections, and transfer messages, as MessagePack arrays of their keyed properties.
-/// Later versions may append fields, which earlier versions skip.
+/// Encodes handshake, goodbye and checkpoint transfer messages as MessagePack arrays of their keyed properties. Later versions
+/// may append fields, which earlier versions skip.
 /// </summary>
 internal static class ControlMessageCodec
 {

@@ -17,7 +17,6 @@ public readonly record struct FrameHeader(
     Incarnation Target
 )
 {
-    /// <summary>The size of the header in bytes.</summary>
     public const int Size = 32;
 
     /// <summary>The maximum size of a frame, including the header.</summary>
@@ -32,7 +31,7 @@ public readonly record struct FrameHeader(
     /// <summary>The maximum size of a reassembled message: one entry of the maximum size plus its envelope.</summary>
     public const int MaxMessageBytes = EntryHeader.MaxEntryBytes + (64 * 1024);
 
-    private const ushort Magic = 0x5172; // "rQ"; a new format must use a new value
+    private const ushort Magic = 0x5172; // The bytes "rQ". A new frame format must use a new value.
     private const int CrcOffset = 28;
 
     /// <summary>

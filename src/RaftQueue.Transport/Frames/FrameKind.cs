@@ -3,7 +3,9 @@ namespace RaftQueue.Transport;
 /// <summary>The type of a frame's content. The numeric values are part of the wire format.</summary>
 public enum FrameKind : byte
 {
-    /// <summary>The dialer's first frame, which carries its <see cref="Handshake"/>.</summary>
+    /// <summary>
+    /// The first frame from the node that opened the connection. It carries that node's <see cref="Handshake"/>.
+    /// </summary>
     Hello = 1,
 
     /// <summary>
@@ -23,16 +25,20 @@ public enum FrameKind : byte
     /// <summary>The response to Ping. It has no payload.</summary>
     Pong,
 
-    /// <summary>Consensus messages encoded by <see cref="MessageCodec"/>.</summary>
+    /// <summary>Consensus messages, encoded by <see cref="MessageCodec"/>.</summary>
     Raft = 10,
 
-    /// <summary>A runtime payload, which is opaque to the transport.</summary>
+    /// <summary>
+    /// A message between the runtimes of two nodes, such as a request forwarded to the leader. It is opaque to the transport.
+    /// </summary>
     Forward = 20,
 
-    /// <summary>Opens the newest checkpoint of a shard. Transfer connections only.</summary>
+    /// <summary>Asks the peer to open its newest checkpoint of a shard for reading. Transfer connections only.</summary>
     TransferRequest = 30,
 
-    /// <summary>The response to a transfer request. Transfer connections only.</summary>
+    /// <summary>
+    /// The response to a transfer request, with the checkpoint's metadata if one is available. Transfer connections only.
+    /// </summary>
     TransferHead = 31,
 
     /// <summary>Requests pages of the open checkpoint. Transfer connections only.</summary>

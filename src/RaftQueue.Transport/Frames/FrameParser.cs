@@ -21,7 +21,6 @@ public sealed class FrameParser : IDisposable
     private byte[]? _spare;
     private int _filled;
 
-    /// <summary>The result of <see cref="Take"/>.</summary>
     public enum ParseResult
     {
         /// <summary>A complete frame with a valid checksum.</summary>
@@ -39,7 +38,10 @@ public sealed class FrameParser : IDisposable
     /// <summary>Gets a description of the corruption for logging, or null if the stream is valid so far.</summary>
     public string? Corruption { get; private set; }
 
-    /// <summary>Raises the payload limit to <see cref="FrameHeader.MaxPayloadBytes"/>.</summary>
+    /// <summary>
+    /// Raises the payload limit to <see cref="FrameHeader.MaxPayloadBytes"/>. Until the handshake is complete, only small frames
+    /// are accepted.
+    /// </summary>
     public void CompleteHandshake() => _maxPayload = FrameHeader.MaxPayloadBytes;
 
     /// <summary>
@@ -96,8 +98,8 @@ public sealed class FrameParser : IDisposable
     }
 
     /// <summary>
-    /// Returns a payload array that is no longer referenced. The next frame reuses it if it has the same length, as the fragments
-    /// of a long message do.
+    /// Gives a payload array that the caller no longer needs back to the parser. The next frame reuses it if it has the same
+    /// length, as the fragments of a long message do.
     /// </summary>
     public void Recycle(byte[] payload) => _spare = payload;
 

@@ -54,8 +54,8 @@ public static class MessageCodec
     }
 
     /// <summary>
-    /// Appends the payload of a single message, without the bytes of its single entry. The caller sends those after it, which
-    /// avoids copying a large entry.
+    /// Encodes a message that has exactly one entry, but omits the entry's bytes. The caller sends them directly after this
+    /// output, which avoids copying a large entry.
     /// </summary>
     public static void EncodeStart(Message message, PooledBuffer output)
     {

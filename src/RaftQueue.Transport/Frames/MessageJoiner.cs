@@ -4,8 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// Reassembles the fragments of one lane of one connection. The first fragment starts with the total message length (u32,
-/// little-endian, at most <see cref="FrameHeader.MaxMessageBytes"/>), so that the array is allocated only once. Not thread-safe.
+/// Reassembles fragmented messages. Each connection has one instance per priority lane (bulk and urgent), because their fragments
+/// interleave. The first fragment starts with the total message length (u32, little-endian, at most
+/// <see cref="FrameHeader.MaxMessageBytes"/>), so that the array is allocated only once. Not thread-safe.
 /// </summary>
 public sealed class MessageJoiner
 {

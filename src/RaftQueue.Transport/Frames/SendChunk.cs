@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The unit of one send: consecutive complete frames, up to the maximum size of a frame in total.</summary>
+/// <summary>
+/// A pooled buffer of consecutive complete frames that are written to the socket together. It holds at most the size of one
+/// maximum-size frame.
+/// </summary>
 internal sealed class SendChunk
 {
     private byte[] _array = ArrayPool<byte>.Shared.Rent(FrameHeader.MaxFrameBytes);

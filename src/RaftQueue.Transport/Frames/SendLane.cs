@@ -1,14 +1,13 @@
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// The queued data in one lane of a <see cref="SendQueue"/>: chunks of frames, and long messages that are not yet fragmented.
-/// Guarded by the queue's lock.
+/// The queued data of one priority (bulk or urgent) in a <see cref="SendQueue"/>: chunks of frames, and long messages that are
+/// not yet fragmented. Guarded by the queue's lock.
 /// </summary>
 internal sealed class SendLane(long maxBytes)
 {
     private readonly Queue<(SendChunk? Chunk, LongMessage? Message)> _waiting = new();
 
-    /// <summary>Gets the limit for <see cref="Bytes"/>.</summary>
     public long MaxBytes { get; } = maxBytes;
 
     /// <summary>Gets or sets the size of the frames that have been added but not yet sent.</summary>
@@ -54,7 +53,6 @@ internal sealed class SendLane(long maxBytes)
         return chunk;
     }
 
-    /// <summary>Drops all queued data.</summary>
     public void Clear()
     {
         foreach ((SendChunk? chunk, _) in _waiting)

@@ -4,10 +4,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// The outgoing queue of one connection, with two lanes and a limit in bytes. Messages are stored as encoded frames, except for
-/// the remainder of a long message. Adding copies a payload once, and one send takes all queued frames of a lane, up to 256 KiB.
-/// The urgent lane has priority, so an urgent message waits for at most one bulk chunk. Any thread may add and take, but only one
-/// sends at a time.
+/// The outgoing queue of one connection. It has an urgent lane and a bulk lane, each limited in bytes. The urgent lane has
+/// priority, so an urgent message waits for at most one bulk send of up to 256 KiB. Messages are copied once, into encoded
+/// frames, except that a long message is fragmented only as it is sent. Any thread may add and take, but only one sends at a
+/// time.
 /// </summary>
 public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposable
 {

@@ -7,8 +7,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// A node's report on its first start (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report
-/// that they are blank, with the same ClusterId, Shards and members.
+/// A node's report of whether it has ever stored anything, which a starting node uses to decide whether the cluster is new
+/// (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report that they are blank, with the same
+/// ClusterId, Shards and members.
 /// </summary>
 [MessagePackObject]
 public sealed record BootstrapResponse : IControlMessage
@@ -29,7 +30,7 @@ public sealed record BootstrapResponse : IControlMessage
     [Key(3)]
     public required ulong MembersDigest { get; init; }
 
-    /// <summary>Gets, for each of the <see cref="Shards"/> shards, whether it has never stored anything.</summary>
+    /// <summary>Gets one flag per shard, which is true if the sender has never stored anything for that shard.</summary>
     [Key(4)]
     public required IReadOnlyList<bool> BlankShards { get; init; }
 
@@ -40,7 +41,7 @@ public sealed record BootstrapResponse : IControlMessage
     [Key(5)]
     public IReadOnlyList<ulong> States { get; init; } = [];
 
-    /// <summary>Gets whether no shard has ever stored anything.</summary>
+    /// <summary>Gets whether the sender has never stored anything for any shard.</summary>
     [IgnoreMember]
     public bool IsBlank => BlankShards.All(blank => blank);
 

@@ -16,8 +16,8 @@ public sealed class ClusterSecret(string secret, string? previous = null)
 
     private readonly byte[][] _keys = [Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(previous ?? secret)];
 
-    /// <summary>Returns a proof for a statement.</summary>
-    /// <param name="statement">The data to authenticate. It differs for each connection and for each of its two ends.</param>
+    /// <summary>Returns an HMAC of the statement, which proves knowledge of the secret without revealing it.</summary>
+    /// <param name="statement">The data to authenticate. It must differ for each connection and for each of its two ends.</param>
     internal byte[] Prove(ReadOnlySpan<byte> statement) =>
         [.. HMACSHA256.HashData(_keys[0], statement), .. HMACSHA256.HashData(_keys[1], statement)];
 

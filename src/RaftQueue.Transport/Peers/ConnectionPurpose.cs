@@ -1,6 +1,5 @@
 namespace RaftQueue.Transport;
 
-/// <summary>The purpose of a connection.</summary>
 internal enum ConnectionPurpose : byte
 {
     /// <summary>Carries messages between two nodes. There is one such connection per pair.</summary>

@@ -12,13 +12,16 @@ internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Wh
         /// <summary>The node is stopping, or no longer considers the other node a member.</summary>
         Closing = 0,
 
-        /// <summary>The other side is not allowed to connect. <see cref="Reason"/> explains why.</summary>
+        /// <summary>The sender does not allow the recipient to connect. <see cref="Reason"/> explains why.</summary>
         Refused = 1,
 
         /// <summary>The two nodes already have a connection.</summary>
         Duplicate = 2,
 
-        /// <summary>Another process is already running as the dialer's node. <see cref="Reason"/> gives its address.</summary>
+        /// <summary>
+        /// Another process is already running with the node id of the side that opened the connection. <see cref="Reason"/> gives
+        /// that process's address.
+        /// </summary>
         AlreadyRunning = 3,
     }
 

@@ -43,11 +43,10 @@ public sealed record Handshake : IControlMessage
     [Key(8)]
     public byte CheckpointFormat { get; init; } = 1;
 
-    /// <summary>Gets the sender's node id.</summary>
     [Key(9)]
     public required NodeId Node { get; init; }
 
-    /// <summary>Gets the sender's incarnation.</summary>
+    /// <summary>Gets the random id of the sender's data directory, which changes if the node is wiped.</summary>
     [Key(10)]
     public required Incarnation Incarnation { get; init; }
 
@@ -56,8 +55,8 @@ public sealed record Handshake : IControlMessage
     public required NodeId Target { get; init; }
 
     /// <summary>
-    /// Gets whether the sender is absent from every membership that it holds. This is the case at a first start, and for a wiped
-    /// node that has not yet been swapped in.
+    /// Gets whether the sender is not a member of any shard according to its own state. This is the case at a node's first start,
+    /// and for a wiped node that has not yet replaced its previous incarnation in the membership.
     /// </summary>
     [Key(12)]
     public bool Blank { get; init; }

@@ -21,15 +21,16 @@ public interface IPeerHandler
     void Disconnected(NodeId peer, bool orderly);
 
     /// <summary>
-    /// Called when either side rejects a connection. The reason names the setting and both values. A peer with different settings
-    /// is retried every two seconds, so this call repeats. <paramref name="peer"/> is null if the dialer is not yet identified.
+    /// Called when either side rejects a connection. If settings differ, the reason names the setting and both values, and the
+    /// call repeats with each retry, every two seconds. <paramref name="peer"/> is null if the connecting side is not yet
+    /// identified.
     /// </summary>
     void Refused(NodeId? peer, string reason);
 
     /// <summary>
     /// Called when two processes run as <paramref name="node"/>, perhaps because one uses a copy of the other's data directory.
-    /// The second process was rejected, because the first still responds. If the node is this node, this process is the second
-    /// one and must exit.
+    /// The second process was rejected, because the first still responds. If <paramref name="node"/> is the local node, this
+    /// process is the second one and must exit.
     /// </summary>
     void AlreadyRunning(NodeId node, string reason);
 

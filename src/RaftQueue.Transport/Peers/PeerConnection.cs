@@ -8,16 +8,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// One socket between two nodes. It is first used frame by frame with <see cref="WriteAsync"/> and <see cref="ReadAsync"/>, for
-/// the handshake and for transfers. <see cref="RunAsync"/> then runs it until it breaks or is closed, on two dedicated threads,
-/// so that heartbeats get through however busy the thread pool is. One thread reads. The other writes large messages and whatever
-/// the socket did not accept immediately. Small messages are written by the sending thread. In steady state, only the payloads
-/// passed to the link are allocated.
+/// One socket between two nodes. During the handshake and for transfers, it is used frame by frame with <see cref="WriteAsync"/>
+/// and <see cref="ReadAsync"/>. For peer traffic, <see cref="RunAsync"/> then runs it on a dedicated reader thread and writer
+/// thread, so that heartbeats get through however busy the thread pool is. Small messages are written directly by the sending
+/// thread; the writer thread handles large ones and whatever the socket did not accept immediately. In steady state, only
+/// received payloads are allocated.
 /// </summary>
 /// <remarks>
-/// Until then, the runtime's asynchronous socket operations are never allowed to wait. One that waits registers the socket
-/// permanently with the runtime's event engine, which wakes two more threads whenever data arrives. With TLS this cannot be
-/// avoided, and the writer thread sends all messages.
+/// During the handshake, the socket is polled so that .NET's asynchronous socket operations never have to wait. An operation that
+/// waits registers the socket permanently with .NET's event engine, which then wakes two more threads whenever data arrives. With
+/// TLS this cannot be avoided, and the writer thread sends all messages.
 /// </remarks>
 internal sealed class PeerConnection(Socket socket, TransportOptions options) : IDisposable
 {
@@ -43,7 +43,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// <summary>Gets the peer's handshake. It is set when the handshake is complete.</summary>
     public Handshake? Theirs { get; private set; }
 
-    /// <summary>Gets this side's handshake.</summary>
+    /// <summary>Gets the handshake that this node sent. It is set when the handshake is complete.</summary>
     public Handshake? Mine { get; private set; }
 
     /// <summary>
@@ -52,7 +52,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// </summary>
     internal NodeId RemoteNode { get; private set; }
 
-    /// <summary>Prepares the socket after it has connected.</summary>
+    /// <summary>Sets the socket options and creates the stream. Call this once the socket is connected.</summary>
     internal void Open()
     {
         socket.NoDelay = true;
@@ -192,7 +192,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         _wake.Set();
     }
 
-    /// <summary>Closes the socket immediately, which ends both loops. Thread-safe.</summary>
+    /// <summary>Closes the socket immediately, which ends the reader and writer threads. Thread-safe.</summary>
     internal void Abort() => socket.Dispose();
 
     /// <summary>
@@ -271,7 +271,10 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         return count > 0 ? count : throw new EndOfStreamException("connection closed by the peer");
     }
 
-    /// <summary>Polls the socket with increasing delays. The class remarks explain why.</summary>
+    /// <summary>
+    /// Waits for data by polling with increasing delays. An asynchronous read would register the socket with .NET's event engine,
+    /// which costs extra thread wakeups for the life of the connection.
+    /// </summary>
     private async ValueTask WaitUntilReadableAsync(CancellationToken cancellationToken)
     {
         for (int pauseMs = 1; !socket.Poll(TimeSpan.Zero, SelectMode.SelectRead); pauseMs = Math.Min(pauseMs + 1, MaxPollDelayMs))
@@ -374,23 +377,26 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         }
         catch (ObjectDisposedException)
         {
-            // The socket was closed concurrently. Both loops will detect this.
+            // The socket was closed concurrently. The reader and writer threads will detect this.
             return 0;
         }
     }
 
-    /// <summary>Returns true if all data was sent and the socket was shut down.</summary>
+    /// <summary>
+    /// Sends queued data until the connection ends. Returns true after a graceful close in which all data was sent, and false on
+    /// a connection error.
+    /// </summary>
     private bool WriteLoop()
     {
         try
         {
-            // After a partition, TCP's retransmission backoff can be as long as the partition was, up to two minutes.
-            // Reconnecting is much faster.
+            // Drop the connection if sent data stays unacknowledged. After a network partition, reconnecting is much faster than
+            // waiting for TCP's retransmission backoff, which can be up to two minutes.
             if (Platform.IsLinux)
                 socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, BitConverter.GetBytes(options.UnacknowledgedMs));
             while (true)
             {
-                // Read the flag before checking the queue. Anything added later also sets the wake event.
+                // Read the closing flag before checking the queue, so that no message queued before the close is missed.
                 bool completing = _completing;
                 ReadOnlyMemory<byte> bytes = _queue.Take();
                 if (!bytes.IsEmpty)
@@ -405,13 +411,13 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 else
                 {
                     _wake.Wait();
-                    _wake.Reset(); // anything added so far is found when the queue is checked again
+                    _wake.Reset(); // No wakeup is lost, because the queue is checked again after the reset.
                 }
             }
         }
         catch (Exception exception) when (IsConnectionError(exception))
         {
-            // The read loop reports the disconnect. Aborting makes sure that it sees one.
+            // Close the socket so that the read loop ends too and reports the disconnect.
             Abort();
             return false;
         }

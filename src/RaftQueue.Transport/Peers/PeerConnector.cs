@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The dialer's side of a connection, up to the end of the handshake. Socket exceptions are propagated.</summary>
+/// <summary>Opens outbound connections to peers and performs the handshake on them. Socket exceptions are propagated.</summary>
 internal static class PeerConnector
 {
     private const int MaxPollDelayMs = 10;
@@ -80,8 +80,8 @@ internal static class PeerConnector
     }
 
     /// <summary>
-    /// Connects without the runtime's asynchronous connect, which would register the socket with the event engine. See
-    /// <see cref="PeerConnection"/>.
+    /// Connects by polling a non-blocking socket. .NET's asynchronous connect would register the socket with its event engine,
+    /// which costs extra thread wakeups; see <see cref="PeerConnection"/>.
     /// </summary>
     private static async Task<PeerConnection> ConnectAsync(IPEndPoint target, TransportOptions options, CancellationToken limit)
     {

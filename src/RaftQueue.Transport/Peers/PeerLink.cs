@@ -5,14 +5,13 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// The connection state for one peer: the active connection and the one being dialed. Callbacks for the peer are made under one
-/// lock, which keeps them in order and drops frames from connections that are no longer active.
+/// Maintains the single connection to one peer, redialing when it is lost. Callbacks for the peer are made under one lock, which
+/// keeps them in order and drops frames from connections that are no longer active.
 /// </summary>
 /// <remarks>
 /// If both sides dial at once, the connection dialed by the higher node id wins. An active connection wins over a new one, unless
-/// the dialer insists because it was rejected as a duplicate before and still has no connection, which means that the active one
-/// is dead. If a different process dials in as the same node, the active connection is pinged, and the new process is rejected as
-/// long as the old one responds.
+/// the new one sets <see cref="HelloMessage.ReplacesExisting"/> to report that the active one is dead. If a different process
+/// dials in as the same node, the active connection is pinged, and the new process is rejected as long as the old one responds.
 /// </remarks>
 internal sealed class PeerLink(NodeId peer, string address, TransportOptions options, IPeerHandler handler) : IDisposable
 {
@@ -34,7 +33,10 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         Lost,
         Failed,
 
-        /// <summary>The two nodes' settings differ.</summary>
+        /// <summary>
+        /// The connection was rejected for a reason that a quick retry will not fix, such as different settings or failed
+        /// authentication.
+        /// </summary>
         Refused,
     }
 
@@ -310,7 +312,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         catch (AuthenticationException exception)
         {
             handler.Refused(Peer, $"{Address}: {exception.Message}");
-            // the peer may simply have exited
+            // An I/O error during authentication may only mean that the peer exited, so retry at the normal rate.
             return exception.InnerException is IOException ? DialResult.Failed : DialResult.Refused;
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
@@ -334,8 +336,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         switch (response.Cause)
         {
             case GoodbyeMessage.Cause.AlreadyRunning:
-                // A process that was connected before ignores the first rejection. That leaves time for the other process to be
-                // rejected elsewhere, so that they do not both exit.
+                // If this process was connected before, it ignores the first report that another process has its node id. That
+                // leaves time for the other process to be rejected by another node, so that they do not both exit.
                 bool waits;
                 lock (_gate)
                     (waits, _waitsForRival) = (_waitsForRival, false);

@@ -137,8 +137,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
-            // Either the connection ended before it was reported to the handler, or it was a transfer, which the receiver will
-            // resume.
+            // There is nothing to report: either the handler never learned of this connection, or it was a checkpoint transfer,
+            // which the receiver will resume.
         }
         catch (Exception exception)
         {
@@ -215,8 +215,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     }
 
     /// <summary>
-    /// Checks that the peer's certificate names the peer's host, because a certificate authenticates only the node at that host.
-    /// Returns the error, or null. The address of a node that is about to be added may not be known yet.
+    /// Verifies that the peer's certificate is valid for its configured host, so that one node cannot impersonate another.
+    /// Returns the error, or null on success. The check is skipped if the address is not known yet, as for a node that is about
+    /// to be added.
     /// </summary>
     private static string? CheckCertificate(PeerConnection connection, PeerLink link, IPeerHandler handler)
     {

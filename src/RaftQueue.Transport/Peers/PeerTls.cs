@@ -24,7 +24,6 @@ public sealed class PeerTls(
         offline: true
     );
 
-    /// <summary>Gets the expiry time of the node's certificate.</summary>
     public DateTimeOffset ExpiresAt { get; } = certificate.NotAfter;
 
     /// <summary>Returns the reason why other nodes would not trust this node's certificate, or null if they would.</summary>

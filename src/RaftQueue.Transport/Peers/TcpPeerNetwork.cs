@@ -121,8 +121,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     }
 
     /// <summary>
-    /// Starts and stops links to match the wanted peers. A peer that is added again while its old link is still closing gets a
-    /// new link after that has closed.
+    /// Starts and stops links to match the list from <see cref="UpdatePeers"/>. If a peer is added again while its old link is
+    /// still closing, the new link starts after the old one has closed.
     /// </summary>
     private void Reconcile()
     {

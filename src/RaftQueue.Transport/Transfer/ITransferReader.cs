@@ -6,8 +6,8 @@ namespace RaftQueue.Transport;
 public interface ITransferReader : IDisposable
 {
     /// <summary>
-    /// Gets the metadata that the receiver needs first. It is opaque to the transport and at most
-    /// <see cref="TransferLimits.MaxInfoBytes"/> bytes.
+    /// Gets the checkpoint's metadata, which the receiver needs before it can request pages. It is opaque to the transport and at
+    /// most <see cref="TransferLimits.MaxInfoBytes"/> bytes.
     /// </summary>
     ReadOnlyMemory<byte> InfoBytes { get; }
 

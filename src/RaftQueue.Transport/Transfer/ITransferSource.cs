@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Provides checkpoints to serve. Called concurrently on thread pool threads.</summary>
+/// <summary>Provides this node's checkpoints to peers that fetch them. Called concurrently on thread pool threads.</summary>
 public interface ITransferSource
 {
     /// <summary>

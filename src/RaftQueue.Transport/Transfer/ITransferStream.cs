@@ -15,8 +15,8 @@ public interface ITransferStream : IAsyncDisposable
     int Outstanding { get; }
 
     /// <summary>
-    /// Requests up to <see cref="TransferLimits.MaxNames"/> pages or tree nodes. Returns null on success, or the reason why the
-    /// stream is broken.
+    /// Requests up to <see cref="TransferLimits.MaxNames"/> data pages or hash tree nodes of the checkpoint. Returns null on
+    /// success, or the reason why the stream is broken.
     /// </summary>
     ValueTask<string?> RequestAsync(ReadOnlyMemory<PageName> names, CancellationToken cancellation);
 

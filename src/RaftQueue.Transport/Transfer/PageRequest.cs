@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>A request for pages and tree nodes of the open checkpoint.</summary>
+/// <summary>A request for data pages and hash tree nodes of the checkpoint that is open on this connection.</summary>
 [MessagePackObject]
 internal sealed record PageRequest([property: Key(0)] PageName[] Names) : IControlMessage
 {

@@ -23,7 +23,10 @@ internal sealed record PageResponse(
 
     public bool IsValid() => Contents.Length <= TransferLimits.MaxContentBytes;
 
-    /// <summary>Converts this response, or returns null if it does not match a request for these names.</summary>
+    /// <summary>
+    /// Converts this response to a <see cref="TransferReadResult"/>. Returns null if its page count or size does not match the
+    /// requested names.
+    /// </summary>
     public TransferReadResult? ToResult(PageName[] names)
     {
         if (Found.Count == 0)

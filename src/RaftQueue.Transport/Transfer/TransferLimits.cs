@@ -2,11 +2,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The limits of checkpoint transfers.</summary>
 public static class TransferLimits
 {
     /// <summary>
-    /// The rate limit for all fetching peers together, and separately for each backup. It costs about an eighth of a CPU core.
+    /// The maximum rate at which a node sends checkpoint data. All peers share one such limit, and each backup has its own.
+    /// Sending at this rate uses about an eighth of a CPU core.
     /// </summary>
     public const long BytesPerSecond = 64 * 1024 * 1024;
 

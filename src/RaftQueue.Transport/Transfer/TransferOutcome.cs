@@ -11,6 +11,6 @@ public enum TransferOutcome : byte
     /// <summary>The connection could not be established, or it broke.</summary>
     Unreachable = 2,
 
-    /// <summary>One side rejected the other.</summary>
+    /// <summary>One side rejected the connection, for example because the nodes' settings differ.</summary>
     Refused = 3,
 }

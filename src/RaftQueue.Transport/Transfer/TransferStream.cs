@@ -2,7 +2,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The receiving side of one transfer connection.</summary>
 internal sealed class TransferStream(PeerConnection connection, ShardId shard, int idleMs) : ITransferStream
 {
     private readonly Queue<PageName[]> _requests = new();

@@ -155,7 +155,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
             catch (Exception exception) when (exception is IOException or SocketException)
             {
                 Interlocked.Increment(ref tally.Unknown);
-                // switch servers, because a restarted node needs time before it responds
+                // Switch to the next server, because a restarted node needs time before it responds.
                 _server = (_server + 1) % servers.Length;
                 Connect();
                 return false;

@@ -34,15 +34,17 @@ internal sealed record BenchOptions
     public int Batch { get; init; }
 
     /// <summary>
-    /// Gets the upper bound for each job's <c>delayMs</c>, which is chosen uniformly at random from 1. With 0, jobs are due
-    /// immediately.
+    /// Gets the maximum delay of a job in milliseconds. Each job's <c>delayMs</c> is chosen uniformly at random from 1 to this
+    /// value. With 0, jobs are due immediately.
     /// </summary>
     public long DelayOverMs { get; init; }
 
     /// <summary>Gets the due time of all enqueued jobs. If null, they are due immediately or after their delays.</summary>
     public DateTimeOffset? RunAt { get; init; }
 
-    /// <summary>Gets the <c>pullAheadMs</c> of lease requests.</summary>
+    /// <summary>
+    /// Gets the <c>pullAheadMs</c> of lease requests in reschedule mode: how long before its due time a job may be leased.
+    /// </summary>
     public long PullAheadMs { get; init; }
 
     /// <summary>

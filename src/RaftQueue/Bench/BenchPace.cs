@@ -24,8 +24,8 @@ internal sealed class BenchPace
     }
 
     /// <summary>
-    /// Waits for the next request's start time. Returns the scheduled timestamp if it had already passed, and otherwise the
-    /// current timestamp.
+    /// Waits for the next request's start time and returns the timestamp from which to measure its latency. That is the scheduled
+    /// time if the request is already late, and otherwise the current time.
     /// </summary>
     public long Await()
     {

@@ -28,6 +28,5 @@ internal sealed class BenchProgress(BenchTally tally, BenchOptions options)
         _line.Show(line);
     }
 
-    /// <summary>Removes the progress line.</summary>
     public void End() => _line.End();
 }

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace RaftQueue.Bench;
 
-/// <summary>The prebuilt requests of a benchmark run for one server. Thread-safe.</summary>
+/// <summary>
+/// Builds the raw HTTP requests of a benchmark run for one server, reusing those that never change. Thread-safe.
+/// </summary>
 internal sealed class BenchRequests
 {
     private const int LeaseMs = 120_000;
@@ -72,7 +74,7 @@ internal sealed class BenchRequests
         return jobs == 0 ? null : Post($"/v1/leases/{verb}", body.Append("]}").ToString());
     }
 
-    /// <summary>Returns the number of jobs that a response reports as successful.</summary>
+    /// <summary>Counts the tokens with status <c>ok</c> in an ack or reschedule response.</summary>
     public static int Finished(ReadOnlySpan<byte> reply) => reply.Count("\"status\":\"ok\""u8);
 
     private byte[] EnqueueRequest(Random? delays)

@@ -4,7 +4,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Bench;
 
-/// <summary>One run of the load generator.</summary>
+/// <summary>
+/// Runs the load generator behind <c>raftqueue bench</c>: it starts one thread per connection and collects the results.
+/// </summary>
 internal static class BenchRun
 {
     private const int StackBytes = 256 * 1024;

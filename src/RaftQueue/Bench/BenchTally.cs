@@ -33,7 +33,10 @@ internal sealed class BenchTally(BenchOptions options)
     /// </summary>
     public bool IsTimeUp => options.Time is { } time && Elapsed >= time;
 
-    /// <summary>Claims one more batch. Returns false if none is left or the time is up.</summary>
+    /// <summary>
+    /// Claims the next batch of jobs for a connection to send. Returns false if the job count or the time limit has been reached,
+    /// or the run has ended.
+    /// </summary>
     public bool TryTakeBatch()
     {
         if (IsOver || IsTimeUp)

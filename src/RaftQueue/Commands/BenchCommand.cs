@@ -7,7 +7,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>The load generator.</summary>
+/// <summary>Implements <c>raftqueue bench</c>, which generates load on a cluster and reports throughput and latency.</summary>
 internal static class BenchCommand
 {
     private const int DefaultSeconds = 10;

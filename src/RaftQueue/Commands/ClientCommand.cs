@@ -6,7 +6,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>One invocation of a command that connects to a cluster.</summary>
+/// <summary>One invocation of a CLI command that connects to a cluster: its parsed arguments, client and output format.</summary>
 internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client, bool IsJson)
 {
     public required ClientSettings Settings { get; init; }

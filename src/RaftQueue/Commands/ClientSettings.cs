@@ -22,7 +22,9 @@ internal sealed class ClientSettings
 
     public const string DefaultServers = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003";
 
-    /// <summary>The interval at which a long outage is reported again, so that not every waiting request reports it.</summary>
+    /// <summary>
+    /// The minimum time between two outage messages, so that a long outage is not reported by every waiting request.
+    /// </summary>
     private const long ReportIntervalMs = 60_000;
 
     /// <summary>How long requests are retried, so that a script survives a node restart.</summary>

@@ -65,7 +65,8 @@ internal static class DevCommand
                     parsed.GetValue(faktory)
                 );
                 if (parsed.GetValue(token) is { } adminToken)
-                    Environment.SetEnvironmentVariable("RaftQueue__AdminToken", adminToken); // the nodes inherit it
+                    // Pass the token through the environment, which the node processes inherit.
+                    Environment.SetEnvironmentVariable("RaftQueue__AdminToken", adminToken);
                 using var signals = new StopSignals();
                 return await new DevCluster(files, parsed.GetValue(restart)).RunAsync(signals.Stop, signals.Abort);
             }

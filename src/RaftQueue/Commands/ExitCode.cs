@@ -2,7 +2,6 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>The exit codes of the process.</summary>
 internal static class ExitCode
 {
     public const int Success = 0;

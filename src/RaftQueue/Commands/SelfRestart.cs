@@ -13,7 +13,7 @@ namespace RaftQueue.Commands;
 /// </summary>
 internal static unsafe partial class SelfRestart
 {
-    /// <summary>Passes the time of the restart to the new process, in Unix seconds.</summary>
+    /// <summary>The environment variable that passes the time of the restart to the new process, in Unix seconds.</summary>
     private const string Variable = "RAFTQUEUE_RESTARTED";
 
     /// <summary>

@@ -12,7 +12,7 @@ internal static class ServeCommand
     /// </summary>
     public const string StopWithInput = "--stop-with-input";
 
-    /// <summary>How long a node may take to stop after its parent has exited.</summary>
+    /// <summary>How long a node may take to stop after its parent process has exited. After that, the node is aborted.</summary>
     private static readonly TimeSpan OrphanTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Builds the command for the help page only. The server parses the settings itself.</summary>

@@ -106,7 +106,9 @@ internal static class WorkCommand
         return parsed.GetValue(Once) && jobs.Failed + jobs.Released > 0 ? ExitCode.Failed : ExitCode.Success;
     }
 
-    /// <summary>Prints a message only on a terminal. A log already has one line per job and needs nothing else.</summary>
+    /// <summary>
+    /// Prints a status message only if standard error is a terminal, so that a redirected log contains just one line per job.
+    /// </summary>
     private static void PrintIfInteractive(string text)
     {
         if (!Console.IsErrorRedirected)

@@ -62,8 +62,8 @@ internal sealed class DevCluster(DevFiles files, bool restart)
             if (code != ExitCode.Success || !stop.IsCancellationRequested)
                 Report(process, code);
 
-            // Exit code 2 means an invalid setting or a rejected data directory, so a restart would fail the same way. The same
-            // applies to a removed node.
+            // Exit code 2 means an invalid setting or a rejected data directory, so a restart would fail the same way. A node
+            // that was removed from the cluster cannot be restarted either.
             if (!restart || code is ExitCode.UsageError || IsRemoved(process))
                 return;
             await Task.Delay(RestartAfter, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -21,7 +21,8 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     };
 
     /// <summary>
-    /// Gets the first port for Faktory clients, or null if disabled. It applies only to this run and is not saved.
+    /// Gets the port on which node 1 serves Faktory clients (the other nodes use the following ports), or null if Faktory support
+    /// is disabled. The port applies only to this run and is not saved.
     /// </summary>
     public int? FaktoryPort { get; private init; }
 
@@ -34,7 +35,6 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     /// <summary>Returns the address at which a node serves Faktory clients, or null if disabled.</summary>
     public string? Faktory(int node) => FaktoryPort is { } first ? $"127.0.0.1:{first + node - 1}" : null;
 
-    /// <summary>Returns the arguments of <c>raftqueue serve</c> for a node.</summary>
     public string[] ServeArguments(int node) =>
         Faktory(node) is { } faktory
             ? ["--config", ConfigFile(node), $"--RaftQueue:Faktory={faktory}"]
@@ -110,8 +110,8 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     }
 
     /// <summary>
-    /// Checks the ports before any node starts. Otherwise each node would print its own long error, and a cluster that is already
-    /// running on these ports would be mistaken for this one.
+    /// Throws if any port that the nodes need is in use. Without this check, each node would print its own long error, and a
+    /// cluster that is already running on these ports would be mistaken for this one.
     /// </summary>
     private void CheckPorts(string otherData)
     {

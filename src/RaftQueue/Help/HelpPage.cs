@@ -21,7 +21,6 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
 
         """;
 
-    /// <summary>Replaces the help pages of the root command and all its subcommands.</summary>
     public static void Install(RootCommand root)
     {
         HelpOption option = root.Options.OfType<HelpOption>().Single();

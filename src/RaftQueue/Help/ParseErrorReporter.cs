@@ -7,7 +7,6 @@ using RaftQueue.Relay;
 
 namespace RaftQueue.Help;
 
-/// <summary>Reports a command line that cannot be parsed.</summary>
 internal static class ParseErrorReporter
 {
     public static void Report(ParseResult parsed)

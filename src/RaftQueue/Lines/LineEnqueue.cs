@@ -6,8 +6,8 @@ using RaftQueue.Output;
 namespace RaftQueue.Lines;
 
 /// <summary>
-/// Enqueues one job per input line, in batches. Batches are confirmed one at a time and in order, so after a failure it can
-/// report the line up to which all jobs are enqueued.
+/// Enqueues one job per input line, in batches. Batches are sent one at a time and in order, so that after a failure the user can
+/// be shown the line from which to resume.
 /// </summary>
 internal sealed class LineEnqueue(
     RaftQueueClient client,

@@ -4,8 +4,8 @@ using System.IO.Pipelines;
 namespace RaftQueue.Lines;
 
 /// <summary>
-/// Reads the lines of a stream as bytes, in batches. Once a batch has one line, it does not wait for more input (unless full
-/// batches are requested), so a slow producer's jobs are enqueued as they arrive. The line length is limited.
+/// Reads the lines of a stream as bytes, in batches. Unless full batches are requested, a batch is returned as soon as no more
+/// input is available, so that a slow producer's jobs are enqueued as they arrive.
 /// </summary>
 internal sealed class LineReader(Stream input, int maxLines, int maxBytes, bool fullBatches)
 {

@@ -1,6 +1,5 @@
 namespace RaftQueue.Output;
 
-/// <summary>A cell of a <see cref="TextTable"/>.</summary>
 internal readonly record struct Cell(string Text, ConsoleColor? Color = null)
 {
     public static implicit operator Cell(string text) => new(text);

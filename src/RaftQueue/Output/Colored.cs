@@ -52,12 +52,13 @@ internal static class Colored
         }
     }
 
-    /// <summary>Writes an error message to standard error.</summary>
     public static void WriteError(string message) => WriteLine(Console.Error, "", "raftqueue:", ConsoleColor.Red, $" {message}");
 
     private static bool IsControl(char character) => char.IsControl(character) && character is not ('\t' or '\n');
 
-    /// <summary>Unicode has visible symbols for the ASCII control characters.</summary>
+    /// <summary>
+    /// Returns the Unicode Control Pictures symbol for an ASCII control character, or U+FFFD for any other control character.
+    /// </summary>
     private static char SymbolFor(char character) =>
         character < ' ' ? (char)('\u2400' + character)
         : character == '\x7f' ? '\u2421'

@@ -9,7 +9,9 @@ internal sealed class ProgressLine(TimeSpan? period)
     private long _shownAt = Environment.TickCount64;
     private int _width;
 
-    /// <summary>Gets whether the line should be updated now.</summary>
+    /// <summary>
+    /// Gets whether the caller should update the line now: always on a terminal, and otherwise once per period.
+    /// </summary>
     public bool IsDue =>
         !Console.IsErrorRedirected || (period is { } wait && Environment.TickCount64 - _shownAt >= wait.TotalMilliseconds);
 

@@ -51,8 +51,8 @@ internal sealed class TextTable(params string[] header)
     }
 
     /// <summary>
-    /// Narrows the columns with the most spare width. The first column is never narrowed, because other commands take its names
-    /// and ids as input.
+    /// Makes the table fit the given width by narrowing the columns that most exceed their minimum. The first column is never
+    /// narrowed, because users copy its names and ids into other commands.
     /// </summary>
     private static void Narrow(int[] widths, int[] minWidths, int width)
     {

@@ -7,14 +7,12 @@ using Spectre.Console.Rendering;
 
 namespace RaftQueue.Top;
 
-/// <summary>Renders a <see cref="TopSnapshot"/>: nodes, queues and running jobs.</summary>
 internal static class TopScreen
 {
     /// <summary>The number of lines used by titles, table headers and blank lines.</summary>
     private const int OtherLines = 10;
 
-    /// <summary>Renders a snapshot.</summary>
-    /// <param name="height">The number of lines available.</param>
+    /// <summary>Renders a snapshot, omitting the queues and jobs that do not fit in <paramref name="height"/> lines.</summary>
     public static IRenderable Draw(TopSnapshot snapshot, int height)
     {
         int nodes = snapshot.Cluster.Shards.Sum(shard => shard.Members.Count);

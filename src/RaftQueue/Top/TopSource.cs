@@ -4,7 +4,9 @@ using RaftQueue.Commands;
 
 namespace RaftQueue.Top;
 
-/// <summary>Takes successive snapshots of the cluster.</summary>
+/// <summary>
+/// Polls the cluster for <c>raftqueue top</c>, and computes each queue's rates from the difference between successive samples.
+/// </summary>
 internal sealed class TopSource(ClientCommand run)
 {
     private const int MaxJobs = 50;

@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// Keeps the last bytes of a stream. It supports one writer and concurrent reads, because a command's leftover child processes
-/// may still be writing.
+/// Keeps the last bytes of a stream. It supports one writer and concurrent readers, because a command's leftover child processes
+/// may still be writing while the output is read.
 /// </summary>
 internal sealed class ByteTail(int size)
 {

@@ -21,8 +21,8 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     private static readonly TimeSpan PipeTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Verifies that the command can be started, before the first job arrives. On Windows and macOS, this is detected only by
-    /// starting it.
+    /// On Linux, verifies before the first job arrives that the command can be started. On Windows and macOS this does nothing,
+    /// and the problem is detected only when the first job runs.
     /// </summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     public void Check()
@@ -54,7 +54,8 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         await process.WaitForExitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasExited = process.HasExited;
 
-        // The job may run again, so no process of this attempt may overlap with the next one.
+        // A failed or interrupted job may run again, so terminate this attempt's remaining processes before they can overlap with
+        // the next attempt.
         if (!hasExited || process.ExitCode != 0)
             await TerminateAsync(process);
         if (!hasExited)
@@ -133,7 +134,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
-            // The process was abandoned while one of its descendants still held the pipe.
+            // The worker stopped waiting for output and closed the pipe while a descendant of the command still had it open.
         }
     }
 

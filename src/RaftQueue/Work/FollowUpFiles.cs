@@ -10,10 +10,12 @@ namespace RaftQueue.Work;
 /// </summary>
 internal sealed class FollowUpFiles : IDisposable
 {
-    /// <summary>The jobs to enqueue if the command succeeds.</summary>
+    /// <summary>The environment variable that names the file of jobs to enqueue if the command succeeds.</summary>
     public const string Then = "RAFTQUEUE_THEN";
 
-    /// <summary>The jobs to enqueue if the command fails on the job's last attempt.</summary>
+    /// <summary>
+    /// The environment variable that names the file of jobs to enqueue if the command fails on the job's last attempt.
+    /// </summary>
     public const string ThenIfDead = "RAFTQUEUE_THEN_IF_DEAD";
 
     private static readonly ClientJson Strict = new(
@@ -72,7 +74,6 @@ internal sealed class FollowUpFiles : IDisposable
         return jobs;
     }
 
-    /// <summary>Deletes the files of a finished attempt.</summary>
     public void Delete(Job job)
     {
         if (!_directory.IsValueCreated)

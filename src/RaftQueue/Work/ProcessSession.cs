@@ -61,8 +61,8 @@ internal static partial class ProcessSession
     private static string FindSetsid() => Find("setsid", " (from util-linux), which 'raftqueue work' uses to run commands,");
 
     /// <summary>
-    /// Locates a program. <c>setsid</c> searches the same directories, but its error could not be distinguished from a failure of
-    /// the command.
+    /// Locates a program in the same directories that <c>setsid</c> searches. This is checked in advance because an error from
+    /// <c>setsid</c> cannot be distinguished from a failure of the command itself.
     /// </summary>
     /// <exception cref="Win32Exception">No executable file was found.</exception>
     private static string Find(string file, string remark)

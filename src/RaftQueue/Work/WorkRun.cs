@@ -22,13 +22,14 @@ internal sealed class WorkRun(
     // These counters are updated with Interlocked.
     public int Succeeded;
 
-    /// <summary>The number of jobs that did not succeed.</summary>
+    /// <summary>
+    /// The number of jobs that failed, lost their lease, or whose reported outcome was rejected or not confirmed.
+    /// </summary>
     public int Failed;
 
     /// <summary>The number of jobs returned to the queue as if they had not been leased.</summary>
     public int Released;
 
-    /// <summary>The number of commands that are currently running.</summary>
     public int Running;
 
     /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
@@ -97,7 +98,9 @@ internal sealed class WorkRun(
     }
 
     /// <summary>
-    /// Reads both files, whatever the exit code: the worker selects the jobs that match the outcome it finally reports.
+    /// Attaches the follow-up jobs that the command wrote to the job's run. The jobs for a dead job are read even after a
+    /// success, because the worker chooses between the two lists by the outcome that it finally reports. An invalid file fails
+    /// the attempt.
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
@@ -134,7 +137,7 @@ internal sealed class WorkRun(
         if (!result.IsOutputTruncated && Encoding.UTF8.GetByteCount(value.Text) <= MaxResultBytes)
             return JobOutcome.Done(value);
 
-        // The job still succeeded, and a retry would print just as much.
+        // Oversized output does not fail the job, because a retry would print just as much.
         Console.Error.WriteLine($"raftqueue: {job.Id}: the command's output exceeds the result limit of 1 MiB and was truncated");
         return JobOutcome.Done(Truncate(output));
     }

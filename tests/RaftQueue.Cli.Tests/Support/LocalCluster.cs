@@ -18,7 +18,7 @@ public class LocalCluster : IAsyncLifetime
     /// <summary>Whether a node that exits is restarted.</summary>
     public bool Restarts { get; init; } = true;
 
-    /// <summary>Environment variables for the nodes.</summary>
+    /// <summary>Additional environment variables for the nodes.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 
     /// <summary>The access token, or null to allow anonymous access.</summary>
@@ -38,7 +38,6 @@ public class LocalCluster : IAsyncLifetime
             ["RAFTQUEUE_TOKEN"] = Token ?? "",
         };
 
-    /// <summary>Returns a node's HTTP address.</summary>
     public Uri Http(int node) => new($"http://127.0.0.1:{_port + node - 1}/");
 
     public Task InitializeAsync() => StartAsync();

@@ -15,7 +15,10 @@ internal static partial class Run
     /// <summary>Far longer than any step takes. It only keeps a broken build from hanging forever.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
 
-    /// <summary>CI provides the published program, which is what users run and starts faster because it is precompiled.</summary>
+    /// <summary>
+    /// The directory of the program under test. CI points to the published build, which is what users run and starts faster
+    /// because it is precompiled.
+    /// </summary>
     private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED")
         ?? AppContext.BaseDirectory;
 
@@ -104,7 +107,6 @@ internal static partial class Run
 
     public static bool IsAlive(int process) => Kill(process, 0) == 0 && !IsZombie(process);
 
-    /// <summary>Polls until the condition is true.</summary>
     public static async Task UntilAsync(string what, Func<Task<bool>> condition)
     {
         long end = Environment.TickCount64 + (long)DefaultTimeout.TotalMilliseconds;

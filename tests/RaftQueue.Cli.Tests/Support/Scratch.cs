@@ -9,7 +9,9 @@ internal sealed class Scratch : IDisposable
 {
     private const int BlockSize = 8;
 
-    /// <summary>These listeners stay open until the process exits.</summary>
+    /// <summary>
+    /// The listeners that reserve port blocks for <see cref="FreePorts"/>. They stay open until the process exits.
+    /// </summary>
     private static readonly ConcurrentBag<TcpListener> Reservations = [];
 
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("raftqueue-test-").FullName;

@@ -3,7 +3,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Consensus.Tests.Support;
 
-/// <summary>Creates log entries and members for tests.</summary>
 internal static class Entries
 {
     public const ushort JobType = CommandFrame.FirstJobType;

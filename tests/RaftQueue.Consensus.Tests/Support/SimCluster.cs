@@ -62,7 +62,7 @@ internal sealed class SimCluster : ISimWorld
         _fetches.Add((node, needed));
     }
 
-    /// <summary>Performs one random event of the safety phase.</summary>
+    /// <summary>Performs one random event, such as a message delivery, a disk sync, a proposal or a fault.</summary>
     public void Step()
     {
         long dice = Random.NextBelow(1_000);
@@ -324,7 +324,8 @@ internal sealed class SimCluster : ISimWorld
     }
 
     /// <summary>
-    /// Wipes a node only while all members are intact, because Raft guarantees nothing if a majority loses its disks.
+    /// Wipes a node's disk, but only if every earlier wiped node has rejoined as a voter, because Raft guarantees nothing if a
+    /// majority loses its disks.
     /// </summary>
     private void MaybeWipe(SimNode node)
     {

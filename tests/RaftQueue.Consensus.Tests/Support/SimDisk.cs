@@ -60,7 +60,6 @@ internal sealed class SimDisk : IStoredLog
     /// </summary>
     public bool IsCold { get; set; }
 
-    /// <summary>Gets the number of reads that missed the cache.</summary>
     public int CacheMisses { get; private set; }
 
     public int ReadNow(LogIndex from, LogIndex to, long maxBytes, List<LogEntry> into)

@@ -21,7 +21,10 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// </summary>
     public Dictionary<ulong, LogIndex> Reads { get; } = [];
 
-    /// <summary>Gets or sets the vote floor that recovery reports for a corrupted log.</summary>
+    /// <summary>
+    /// Gets or sets the last log position that the node lost to corruption, which restricts its voting until it has recovered the
+    /// entries. Null if its log is intact.
+    /// </summary>
     public (Term Term, LogIndex Index)? VoteFloor { get; set; }
 
     /// <summary>Gets or sets the index up to which this core's commits have been checked against the cluster's.</summary>

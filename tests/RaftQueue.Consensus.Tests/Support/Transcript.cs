@@ -253,7 +253,6 @@ internal sealed class Transcript
         effects.Clear();
     }
 
-    /// <summary>The words of one command.</summary>
     private sealed class Words(string line)
     {
         private readonly Queue<string> _words = new(line.Split(' ', StringSplitOptions.RemoveEmptyEntries));

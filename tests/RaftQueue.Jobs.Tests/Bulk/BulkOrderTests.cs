@@ -106,7 +106,9 @@ public sealed class BulkOrderTests : IDisposable
         }
     }
 
-    /// <summary>After every entry, the jobs that have changed are the oldest ones.</summary>
+    /// <summary>
+    /// Runs the operation and asserts after every entry that the jobs it has changed so far are the oldest ones.
+    /// </summary>
     private void AssertProcessedInOrder(List<JobId> jobs, string action, bool allQueues)
     {
         List<string> before = jobs.ConvertAll(_shard.StateOf);

@@ -4,7 +4,6 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Bulk;
 
-/// <summary>Helpers for tests of bulk operations.</summary>
 internal static class BulkShard
 {
     /// <summary>
@@ -28,7 +27,7 @@ internal static class BulkShard
             .First(name => QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == shard);
 
     /// <summary>
-    /// Enqueues jobs one at a time, each into a lower storage slot than its predecessor, as happens on a used cluster.
+    /// Enqueues jobs one at a time, each into a lower storage slot than its predecessor, as can happen once slots are reused.
     /// </summary>
     public static List<JobId> EnqueueIntoReusedSlots(this Shard shard, string queue, IReadOnlyList<PlainJob> jobs)
     {

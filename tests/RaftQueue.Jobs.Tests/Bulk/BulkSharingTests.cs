@@ -4,7 +4,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Bulk;
 
 /// <summary>
-/// Concurrent operations share progress, so a small one never waits for a large one. The number of running operations is bounded.
+/// Concurrent bulk operations share the work budget of each entry, so a small one never waits for a large one. The number of
+/// running operations is bounded.
 /// </summary>
 public sealed class BulkSharingTests : IDisposable
 {
@@ -54,7 +55,8 @@ public sealed class BulkSharingTests : IDisposable
         for (; !_shard.IsDone(purge); processingEntries++)
             _shard.Advance(0);
 
-        // Both phases access pages at random, so a larger batch in the scan would delay every other command in its entry.
+        // Selecting and processing both access pages at random, so selecting in larger batches would delay every other command in
+        // the same entry.
         Assert.InRange(scanningEntries, processingEntries / 2, processingEntries);
     }
 

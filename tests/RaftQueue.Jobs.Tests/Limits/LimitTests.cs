@@ -93,7 +93,10 @@ public sealed class LimitTests : IDisposable
         Assert.Equal(7, _shard.Lease("q", maxJobs: 10, pullAheadMs: 1_000).Count);
     }
 
-    /// <summary>The other late commands end the lease, so they need no slot.</summary>
+    /// <summary>
+    /// Extending an expired lease makes the job leased again, so it needs capacity under the concurrency limit. Other late
+    /// commands end the lease and need none.
+    /// </summary>
     [Fact]
     public void ALateExtendNeedsAFreeSlot()
     {
@@ -114,8 +117,8 @@ public sealed class LimitTests : IDisposable
     }
 
     /// <summary>
-    /// The limit holds whenever leases are requested, including when a window allows only one job and when the burst equals the
-    /// whole window.
+    /// The rate must hold regardless of when leases are requested, including if a window allows only one job or the burst equals
+    /// all permits of the window.
     /// </summary>
     [Theory]
     [InlineData(1, 1_000, null)]
@@ -159,7 +162,7 @@ public sealed class LimitTests : IDisposable
         Assert.Equal(burst ?? Math.Max(1, permits / 10), largestBurst);
     }
 
-    /// <summary>This includes jobs that started while the rate limit was off or had a shorter window.</summary>
+    /// <summary>Earlier starts count even if the rate limit was off or had a shorter window at the time.</summary>
     [Fact]
     public void JobsStartedBeforeARateWasSetCountTowardIt()
     {
@@ -236,7 +239,7 @@ public sealed class LimitTests : IDisposable
         Assert.True(starts.Count > 1_000);
     }
 
-    /// <summary>The maximum values must not overflow.</summary>
+    /// <summary>The maximum number of permits and the maximum window must not cause an overflow.</summary>
     [Fact]
     public void ARateMayBeVerySlowAndVeryLarge()
     {
@@ -262,7 +265,7 @@ public sealed class LimitTests : IDisposable
         Assert.StartsWith("Ok", Enqueue(new PlainJob()), StringComparison.Ordinal);
     }
 
-    /// <summary>The behavior must survive a restart.</summary>
+    /// <summary>The <c>onFull: wait</c> setting must also survive a restart.</summary>
     [Fact]
     public void AQueueSetToWaitWhenFullReportsItsCapacity()
     {

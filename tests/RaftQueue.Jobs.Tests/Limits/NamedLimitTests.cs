@@ -62,7 +62,6 @@ public sealed class NamedLimitTests : IDisposable
         Assert.Equal([same], _shard.Lease("q", maxJobs: 9).Select(token => token.Job));
     }
 
-    /// <summary>However a lease ends, its permit is released.</summary>
     [Theory]
     [InlineData(CommandType.Ack)]
     [InlineData(CommandType.Nack)]
@@ -145,7 +144,6 @@ public sealed class NamedLimitTests : IDisposable
         Assert.All(ids, id => Assert.Equal("none", _shard.Text(id)));
     }
 
-    /// <summary>Unused limits leave no state behind.</summary>
     [Fact]
     public void UnusedLimitsFreeTheirPages()
     {
@@ -220,7 +218,10 @@ public sealed class NamedLimitTests : IDisposable
             shard.Dispose();
     }
 
-    /// <summary>Unused permits are returned, a worker arrives late, and the limit changes while a job is running.</summary>
+    /// <summary>
+    /// Every job must eventually run, even though unused permits are returned to the owning shard, the worker polls late, and the
+    /// limit is set while a job is running.
+    /// </summary>
     [Fact]
     public void AClusterWideLimitStarvesNoJob()
     {
@@ -281,7 +282,9 @@ public sealed class NamedLimitTests : IDisposable
         }
     }
 
-    /// <summary>A lease request that is not filled must never leave behind a job whose limits have capacity.</summary>
+    /// <summary>
+    /// If a lease request returns fewer jobs than it asked for, its queue must have no ready job left whose limits have capacity.
+    /// </summary>
     [Fact]
     public void ARequestGetsAJobWheneverItsLimitsHaveCapacity()
     {

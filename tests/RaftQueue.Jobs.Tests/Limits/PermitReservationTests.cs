@@ -102,7 +102,10 @@ public sealed class PermitReservationTests : IDisposable
         Assert.Equal(held, Assert.Single(_shard.LeaseAll("q")).Job);
     }
 
-    /// <summary>An unused rate permit is lost, so it is reserved only once the job has its concurrency permits.</summary>
+    /// <summary>
+    /// A rate permit that is held but not used is wasted, so it is reserved for a job only once that job has its concurrency
+    /// permits.
+    /// </summary>
     [Fact]
     public void ARateIsNotStoppedForAJobThatWaitsForALongRunningJob()
     {

@@ -3,7 +3,9 @@ using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Tests which jobs share pages, based on their due times.</summary>
+/// <summary>
+/// Tests how jobs are assigned to clusters by due time, so that jobs that are due at about the same time share pages.
+/// </summary>
 public sealed class DueTimeClusteringTests
 {
     private const long Now = 1_700_000_000_000;

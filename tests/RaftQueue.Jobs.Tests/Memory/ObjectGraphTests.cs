@@ -3,7 +3,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>
-/// The memory tests rely on <see cref="ObjectGraph"/>, which relies on the object layout of the 64-bit runtime.
+/// Verifies the sizes that <see cref="ObjectGraph"/> reports, because the memory tests rely on it and it assumes the object
+/// layout of the 64-bit runtime.
 /// </summary>
 public sealed class ObjectGraphTests
 {

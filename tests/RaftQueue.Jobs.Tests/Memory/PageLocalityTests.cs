@@ -27,7 +27,10 @@ public sealed class PageLocalityTests : IDisposable
         _shard = new Shard(new Replica(checkReads: false, residentPages: 4_000, file: _file));
     }
 
-    /// <summary>Each of the horizon's 64 intervals holds about 100 jobs. Without a horizon, a job can be in any page.</summary>
+    /// <summary>
+    /// With clustering by due time, the 100 jobs of one lease request share a few pages. A horizon of 0 disables clustering, so
+    /// that each job can be in any page.
+    /// </summary>
     [Theory]
     [InlineData(1L << 32, 10, 100)]
     [InlineData(0, 150, 250)]

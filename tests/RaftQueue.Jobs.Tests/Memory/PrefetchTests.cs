@@ -27,7 +27,7 @@ public sealed class PrefetchTests : IDisposable
         _disk = new CountingDisk(disk);
         _file = CheckpointFile.OpenOrCreate(_disk, "/data/checkpoint", new CheckpointOptions());
         _shard = new Shard(new Replica(checkReads: false, residentPages: 4_000, file: _file));
-        // Scatters the jobs across pages.
+        // Disable clustering by due time, so that the jobs are scattered across pages.
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { HorizonMs = 0 }));
         for (int i = 0; i < Jobs; i += 1_000)
         {
@@ -63,7 +63,7 @@ public sealed class PrefetchTests : IDisposable
             )
         );
         AssertPrefetched(minPages: Many / 2);
-        // Plus the pages that locate the records.
+        // The upper bound allows for the pages that map job slots to their records.
         Assert.InRange(_shard.Replica.Pages.Counters.Prefetches, Many / 2, Many + (Jobs / 500));
     }
 
@@ -121,8 +121,8 @@ public sealed class PrefetchTests : IDisposable
         List<LeaseToken> tokens = _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour);
         EvictAllPages();
         _shard.Run(CommandType.Reschedule, Bodies.Reschedule(tokens[..1], delayMs: 29L * 24 * Hour));
-        // Four pages, each requested once: the job's location, the job, its run, and the tree leaf near the end that covers its
-        // new due time.
+        // Four pages are prefetched, each once: the job's location, its record, its attempt data, and the tree leaf that covers
+        // its new due time.
         Assert.Equal(4, Advised());
         Assert.Equal(Jobs - Many + 1, Count(JobState.Scheduled));
     }

@@ -50,7 +50,10 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         );
     }
 
-    /// <summary>Many short JSON pointers use more memory than the length of their text.</summary>
+    /// <summary>
+    /// Settings with many short JSON pointers are the worst case for the estimate, because each pointer uses more memory than the
+    /// length of its text.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -14,7 +14,7 @@ public sealed partial class ModelRun
 {
     private static readonly ShardId OtherShard = new(1);
 
-    // The registration numbers under which local jobs wait for jobs of the other shard.
+    // The numbers that identify each wait of a local job for a job of the other shard. That shard's reports refer to them.
     private readonly List<ulong> _remoteWaits = [];
 
     /// <summary>Adds random dependencies to one job in three.</summary>

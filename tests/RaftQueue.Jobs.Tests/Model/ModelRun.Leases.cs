@@ -20,7 +20,10 @@ public sealed partial class ModelRun
         return picked;
     }
 
-    /// <summary>Occasionally returns one of this command's two idempotency keys, sometimes with a different body hash.</summary>
+    /// <summary>
+    /// Usually returns null, and occasionally one of the two idempotency keys starting at <paramref name="first"/>, sometimes
+    /// with a conflicting body hash.
+    /// </summary>
     private static (int, int)? Key(Choices choices, int first) =>
         choices.OneIn(6) ? (first + choices.Below(2), choices.Below(5) / 4) : null;
 

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// <summary>Generates named limits, which every second run uses.</summary>
 public sealed partial class ModelRun
 {
-    /// <summary>This limit always has a rate once it is set. The others never have one.</summary>
+    /// <summary>The name of the only limit that has a rate, which it always has once it is set.</summary>
     private const string RatedLimit = "r";
 
     private static readonly string[] NamesOfLimits = ["x", RatedLimit, "y:1", "y:2", "unset"];
@@ -29,8 +29,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// The rates are so similar that the debt of one is repaid within the window of any other. The result therefore does not
-    /// depend on how long the store remembers an earlier rate.
+    /// Generates rates that are so similar that permits used under one are replenished within the window of any other. The result
+    /// therefore does not depend on how long the store remembers an earlier rate.
     /// </summary>
     private static RateLimit Rate(Choices choices) => new(4 + choices.Below(2), 700, 1 + choices.Below(3));
 

@@ -3,7 +3,6 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Generates changes to queue settings.</summary>
 public sealed partial class ModelRun
 {
     private void PutQueue(Choices choices)

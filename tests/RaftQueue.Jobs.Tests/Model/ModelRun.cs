@@ -144,7 +144,8 @@ public sealed partial class ModelRun : IDisposable
     {
         string queue = choices.OneIn(12) ? choices.Of(QueueNames) : choices.Of("a", "b");
         (int, int)? key = choices.OneIn(8) ? (2 + choices.Below(3), choices.Below(5) / 4) : null;
-        // Otherwise the same key and body hash would identify different kinds of request.
+        // Keyed enqueues are always batches, because the same key and body hash must not identify both a single and a batch
+        // request.
         bool single = key is null && choices.OneIn(2);
         var jobs = new List<PlainJob>();
         for (int i = single ? 1 : 1 + choices.Below(4); i > 0; i--)
@@ -159,7 +160,7 @@ public sealed partial class ModelRun : IDisposable
         );
     }
 
-    /// <summary>Marks the job as having died in another system.</summary>
+    /// <summary>Marks the job as imported in the dead state from another system.</summary>
     private static PlainJob Dead(PlainJob job, Choices choices) =>
         job with
         {

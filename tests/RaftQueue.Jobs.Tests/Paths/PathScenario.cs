@@ -6,7 +6,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Tests one cell of the table: sends a job with one property along one path, then observes whether the property is in force.
+/// Tests one cell of the table "Job properties on each path" in docs/consistency.md: sends a job with one property along one
+/// path, then observes whether the property still applies.
 /// </summary>
 /// <param name="property">A column of the table.</param>
 /// <param name="otherShard">The shard of the dependency, and of the queue that a follow-up or a copy comes from.</param>
@@ -123,7 +124,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     }
 
     /// <summary>
-    /// A job with a dependency dies with it. Any other job is leased, ahead of its time if necessary, and nacked.
+    /// Enqueues the job and makes it die: by failing its dependency if it has one, and otherwise by leasing and nacking it.
     /// </summary>
     private JobId Dead(string queue, PlainJob job)
     {
@@ -150,7 +151,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     }
 
     /// <summary>
-    /// Lets the job's lease expire and then releases it. A dependent cannot be leased, so its dependency is acked late instead.
+    /// Lets the job's lease expire and then releases the job with the expired token. A job with a dependency cannot be leased, so
+    /// its dependency is acked late instead.
     /// </summary>
     private JobId LateToken(PlainJob job)
     {

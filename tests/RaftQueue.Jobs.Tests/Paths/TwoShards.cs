@@ -29,7 +29,7 @@ internal sealed class TwoShards : IDisposable
         return result;
     }
 
-    /// <summary>Returns the new job, or the holder of its unique key.</summary>
+    /// <summary>Enqueues a job and returns its id, or the id of the existing job that holds its unique key.</summary>
     public JobId Enqueue(string queue, PlainJob job)
     {
         Shard shard = ShardOf(queue);

@@ -64,7 +64,8 @@ public sealed class CheckpointedStateTests
             for (int step = 0; step < 8_000; step++)
                 state.Step(random, growing: true);
 
-            // The runtime may allocate once on this thread when it recompiles a method; the state would allocate in every round.
+            // Try up to three rounds: the runtime may allocate once on this thread when it recompiles a method, whereas a real
+            // allocation would show in every round.
             long allocated = long.MaxValue;
             for (int round = 0; round < 3 && allocated > 2_000; round++)
             {

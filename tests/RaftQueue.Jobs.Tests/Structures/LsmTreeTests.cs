@@ -63,7 +63,9 @@ public sealed class LsmTreeTests
         Assert.Equal(expected.Length, tree.CountThrough(time, max));
     }
 
-    /// <summary>In a single B-tree, each of these inserts would dirty one of about 550 leaves.</summary>
+    /// <summary>
+    /// In a plain B-tree, each random insert would dirty one of about 550 leaves. The LSM tree must dirty far fewer pages.
+    /// </summary>
     [Fact]
     public void RandomInsertsDirtyFewPages()
     {

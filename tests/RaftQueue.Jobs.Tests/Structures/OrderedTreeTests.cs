@@ -80,7 +80,10 @@ public sealed class OrderedTreeTests
             TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
         });
 
-    /// <summary>Long runs of entries let short histories, which shrink well, reach a tree height of three.</summary>
+    /// <summary>
+    /// Each generated step inserts or removes a long run of entries, so that even a short history, which FsCheck shrinks well,
+    /// reaches a tree height of three.
+    /// </summary>
     [Fact]
     public void RunsOfInsertsAndRemovalsKeepTheTreeValid()
     {

@@ -64,7 +64,7 @@ internal static class TestPages
             Membership = [],
         };
 
-    /// <summary>Returns whether the slot holds a record. Any number may be passed.</summary>
+    /// <summary>Returns whether the slot holds a record. A slot number that is out of range returns false.</summary>
     public static bool Holds(RecordSlab slab, long slot)
     {
         if (!slab.TryPin(slot, PageIntent.Read, out RecordHandle record))

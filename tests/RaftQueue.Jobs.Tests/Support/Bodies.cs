@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
-/// <summary>Encodes command bodies from simple test types.</summary>
+/// <summary>Encodes command bodies for tests.</summary>
 public static class Bodies
 {
     public static byte[] Enqueue(

@@ -4,7 +4,6 @@ namespace RaftQueue.Jobs.Tests.Support;
 
 public static class Entries
 {
-    /// <summary>Encodes a log entry that holds the given commands.</summary>
     public static byte[] Build(long index, long timestampMs, IReadOnlyList<Command> commands)
     {
         int length = commands.Sum(command => CommandFrame.HeaderSize + command.Body.Length);

@@ -5,7 +5,6 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests.Support;
 
-/// <summary>Commands and reads for tests of named limits.</summary>
 public static class ShardLimits
 {
     public static void SetLimit(this Shard shard, string name, long? concurrency, RateLimit? rate = null) =>
@@ -36,7 +35,7 @@ public static class ShardLimits
         return view.Running;
     }
 
-    /// <summary>Returns the limit that the job reports with <c>reason: limit</c>, or an empty string if there is none.</summary>
+    /// <summary>Returns the name of the limit that holds the job back, or an empty string if there is none.</summary>
     public static string HeldBackBy(this Shard shard, JobId id)
     {
         using var buffer = new PooledBuffer();

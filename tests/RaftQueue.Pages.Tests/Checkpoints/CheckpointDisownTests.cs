@@ -4,8 +4,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Crashes at each operation while a disowned checkpoint is replaced. Either the old checkpoint or its replacement must exist
-/// afterwards.
+/// Crashes at each disk operation while an invalidated checkpoint, whose state the node no longer trusts, is replaced. Either
+/// that checkpoint or its replacement must exist afterwards.
 /// </summary>
 public sealed class CheckpointDisownTests
 {
@@ -125,7 +125,7 @@ public sealed class CheckpointDisownTests
     }
 
     /// <summary>
-    /// Creates a world whose newest checkpoint is disowned. The number of checkpoints determines which superblock holds it.
+    /// Creates a world whose newest checkpoint is invalidated. The number of checkpoints determines which superblock holds it.
     /// </summary>
     private static CheckpointWorld Disowned(int checkpoints, out long operations)
     {

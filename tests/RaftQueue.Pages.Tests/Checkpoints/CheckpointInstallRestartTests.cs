@@ -25,7 +25,9 @@ public sealed class CheckpointInstallRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>Jobs with the same payload produce identical pages.</summary>
+    /// <summary>
+    /// Jobs with the same payload produce pages with the same hash, and a resumed transfer must reuse every one of them.
+    /// </summary>
     [Fact]
     public void IdenticalPagesAreEachReused()
     {
@@ -90,7 +92,10 @@ public sealed class CheckpointInstallRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>The node loads its own checkpoint and evicts pages before it learns that it is lagging.</summary>
+    /// <summary>
+    /// An interrupted transfer must also resume on a node that loads its own checkpoint and evicts pages before it learns that it
+    /// is lagging.
+    /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
@@ -141,7 +146,9 @@ public sealed class CheckpointInstallRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>The same process retries because the first attempt ran out of space or was abandoned.</summary>
+    /// <summary>
+    /// The same process starts a second installation, as it would if the first ran out of space or was abandoned.
+    /// </summary>
     [Fact]
     public void ARetryInTheSameProcessAlsoResumes()
     {
@@ -159,8 +166,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// The first run's fsync failed, so the data that the second run reads exists only in the page cache. No later fsync would
-    /// make it durable unless it is written again.
+    /// The first run's fsync failed, so its fetched pages exist only in the OS page cache. The second run must write them again,
+    /// because no later fsync would make them durable otherwise.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -234,8 +241,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// The file is large and mostly free, with stale evicted pages throughout. Only the slots that the transfer used can hold
-    /// useful pages.
+    /// The file is large and mostly free, with stale evicted pages throughout. To find reusable pages, the restarted node must
+    /// read only the slots that the interrupted transfer wrote.
     /// </summary>
     [Fact]
     public void OnlySlotsWrittenByTheTransferAreInspected()
@@ -256,7 +263,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// Each step reads at most 64 slots, leftover pages are read once, and determining the pages to fetch reads nothing.
+    /// When a restarted node checks the pages left by an interrupted transfer, it reads each page once and at most 64 per step.
+    /// Determining which pages to fetch then reads nothing.
     /// </summary>
     [Fact]
     public void LeftoverPagesAreReadOnceInSmallSteps()
@@ -288,7 +296,9 @@ public sealed class CheckpointInstallRestartTests
         Assert.Equal(begin, disk.ReadBytes);
     }
 
-    /// <summary>If the leftover pages are never needed, the node's next own checkpoint frees their space.</summary>
+    /// <summary>
+    /// If an interrupted transfer is never resumed, the node's next local checkpoint frees the pages that the transfer left.
+    /// </summary>
     [Fact]
     public void LeftoverPagesAreDiscardedByTheNextCheckpoint()
     {
@@ -307,8 +317,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// All pages change and are evicted while the leftover pages are retained. The leftovers must be discarded before the file
-    /// exceeds its bound.
+    /// All pages change and are evicted while the pages left by an interrupted transfer are retained. Those must be discarded
+    /// before the file exceeds three copies of the state.
     /// </summary>
     [Fact]
     public void LeftoverPagesAreDiscardedBeforeTheFileExceedsItsBound()
@@ -341,7 +351,6 @@ public sealed class CheckpointInstallRestartTests
         AssertSame(sender, receiver);
     }
 
-    /// <summary>On a full disk, the space of the leftover pages is reused.</summary>
     [Fact]
     public void LeftoverPagesAreDiscardedOnAFullDisk()
     {

@@ -8,7 +8,8 @@ namespace RaftQueue.Pages.Tests;
 public sealed class CheckpointInstallTests
 {
     /// <summary>
-    /// Checks two histories with a common prefix against their models: exactly the pages that differ are fetched.
+    /// Gives two nodes histories with a common prefix, and checks that an installation fetches exactly the pages in which their
+    /// reference models differ.
     /// </summary>
     [Fact]
     public void OnlyPagesThatDifferAreFetched() =>

@@ -2,7 +2,6 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Tests how a checkpoint reader enumerates its pages.</summary>
 public sealed class CheckpointReaderTests
 {
     [Theory]

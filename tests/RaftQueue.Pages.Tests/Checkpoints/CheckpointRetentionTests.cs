@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>The last checkpoint that is known to be correct is kept, regardless of what happens to unconfirmed ones.</summary>
+/// <summary>
+/// The last agreed checkpoint, whose hash a majority has confirmed, is kept regardless of what happens to later, unconfirmed
+/// ones.
+/// </summary>
 public sealed class CheckpointRetentionTests
 {
     private const int AgreedIndex = 2;

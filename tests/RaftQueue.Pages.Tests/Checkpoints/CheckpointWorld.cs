@@ -9,7 +9,8 @@ internal sealed class CheckpointWorld
     public const string Directory = "/data/shard-0";
     public const string Path = Directory + "/checkpoint";
 
-    private readonly SplitMix64? _ahead; // Null if pages are not written ahead.
+    // Decides when pages are written in the background, ahead of their eviction. Null if that is disabled.
+    private readonly SplitMix64? _ahead;
 
     public static readonly CheckpointOptions Small = new()
     {

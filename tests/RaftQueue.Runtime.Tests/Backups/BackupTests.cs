@@ -106,7 +106,8 @@ public sealed class BackupTests
     }
 
     /// <summary>
-    /// The member responded during bootstrap like the others, but crashed before it had heard from all of them.
+    /// One restored member responds during bootstrap, but crashes before it has heard from all the others. After its restart it
+    /// must still become a voter.
     /// </summary>
     [Fact]
     public void AMemberThatComesLateFollowsTheOthers()
@@ -179,7 +180,8 @@ public sealed class BackupTests
     }
 
     /// <summary>
-    /// The foreign state has the same log indexes for different entries, so it must never be counted as a replica.
+    /// Another cluster's backup has different entries at the same log indexes, so a node restored from it must never count as a
+    /// replica.
     /// </summary>
     [Fact]
     public void ANodeRestoredFromAnotherClustersBackupDoesNoHarm()

@@ -9,7 +9,9 @@ public sealed class ConsistentBackupTests
 {
     private const long DayMs = 86_400_000;
 
-    /// <summary>After a day, the idempotency window in which a shard recognizes a repeated message would be long over.</summary>
+    /// <summary>
+    /// One case restores after a day, which is long after the idempotency window in which a shard recognizes a repeated message.
+    /// </summary>
     [Theory]
     [InlineData(1, 1_000)]
     [InlineData(2, 1_000)]
@@ -56,7 +58,8 @@ public sealed class ConsistentBackupTests
     }
 
     /// <summary>
-    /// The node skips a checkpoint and then stalls, so some shards deliver again before their checkpoints are taken.
+    /// A cut is a set of checkpoints, one per shard, taken while message delivery between shards is paused. Here the node stalls
+    /// until the pause has expired for some shards, so it must take a new cut.
     /// </summary>
     [Fact]
     public void ACutIsRepeatedIfItsPauseExpired()
@@ -110,7 +113,8 @@ public sealed class ConsistentBackupTests
     }
 
     /// <summary>
-    /// The checkpoints of the first cut are discarded while the client reads; delivery is not paused meanwhile.
+    /// While a slow client reads, the checkpoints that its backup started from are discarded. The backup must continue with a
+    /// newer consistent set for all shards, without pausing message delivery in the meantime.
     /// </summary>
     [Fact]
     public void ASlowClientReceivesANewerCutOfAllShards()

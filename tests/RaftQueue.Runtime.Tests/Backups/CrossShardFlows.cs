@@ -10,8 +10,9 @@ using RaftQueue.Simulation;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// Orders whose steps cross shards in every way: a payment takes a permit of a cluster-wide limit and is followed by a receipt, a
-/// shipment depends on the payment, a notice fails into a dead letter queue, and a draft is moved to another queue.
+/// A workload of orders that uses every kind of cross-shard message: a payment takes a permit of a cluster-wide limit and is
+/// followed by a receipt, a shipment depends on the payment, a notice fails into a dead letter queue, and a draft is moved to
+/// another queue.
 /// </summary>
 internal sealed class CrossShardFlows(SimulatedCluster cluster)
 {
@@ -33,7 +34,10 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
 
     private delegate void BodyWriter(in MessagePackWriter writer);
 
-    /// <summary>Finished jobs are kept, so that they can be counted, and the bulk move takes many entries.</summary>
+    /// <summary>
+    /// Adjusts the node options so that finished jobs are kept long enough to be counted, and so that the bulk move spans many
+    /// entries.
+    /// </summary>
     public static NodeOptions Configure(NodeOptions options) =>
         options with
         {
@@ -96,7 +100,6 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
             }
         };
 
-    /// <summary>Returns whether at least the given number of orders have been shipped.</summary>
     public bool HasShipped(int orders) => Count(s_shipments, JobState.Succeeded) >= orders;
 
     /// <summary>Runs the workers until all orders are done, and asserts that each step happened once.</summary>

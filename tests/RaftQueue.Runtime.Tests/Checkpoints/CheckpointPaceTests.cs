@@ -6,8 +6,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// While a checkpoint is written, the disk is left to the log most of the time, and checkpoints do not follow each other without
-/// a pause.
+/// Checks that checkpoint writes leave most of the disk's time to the log, and when the leader chooses the next checkpoint
+/// position (the log index at which all nodes take a checkpoint).
 /// </summary>
 public sealed class CheckpointPaceTests
 {
@@ -22,7 +22,10 @@ public sealed class CheckpointPaceTests
         Assert.All(pauses, pause => Assert.True(pause >= 3 * WriteMicroseconds, $"the pause was only {pause} us"));
     }
 
-    /// <summary>A node that restarts soon afterwards then has little log to replay.</summary>
+    /// <summary>
+    /// With an idle log, the checkpoint is written at full speed, so that a node that restarts soon afterwards has little log to
+    /// replay.
+    /// </summary>
     [Fact]
     public void TheWriterDoesNotPauseWhileTheLogIsIdle() =>
         Assert.True(
@@ -106,8 +109,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// A node that is still writing a checkpoint skips the next position. The work that a restart would replay stays counted, and
-    /// is checkpointed as soon as possible.
+    /// A node that is still writing a checkpoint skips the next checkpoint position. The skipped entries must be checkpointed as
+    /// soon as possible, even if no new work arrives.
     /// </summary>
     [Fact]
     public void ASkippedPositionIsMadeUpForWithoutNewWork()
@@ -164,7 +167,9 @@ public sealed class CheckpointPaceTests
         Assert.Equal(isTriggered, link.AppliedMicroseconds < workMicroseconds);
     }
 
-    /// <summary>Otherwise a machine that barely keeps up would write checkpoints continuously and become even slower.</summary>
+    /// <summary>
+    /// Without a pause between checkpoints, a machine that barely keeps up would write them continuously and become even slower.
+    /// </summary>
     [Theory]
     [InlineData(3_000_000, 6_500, false)]
     [InlineData(3_000_000, 8_500, true)]
@@ -241,7 +246,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// An intermediate checkpoint would slow down the start and has little value, because the next position is near.
+    /// Writing a checkpoint at an old position during replay would slow down the start and gain little, because the next position
+    /// is near.
     /// </summary>
     [Fact]
     public void ANodeReplayingALongLogSkipsOldCheckpointPositions()
@@ -266,7 +272,10 @@ public sealed class CheckpointPaceTests
         cluster.RunUntil(() => follower.Node.Status().Shards[0].Checkpoint.Index > passed, "the next checkpoint is written");
     }
 
-    /// <summary>A node that skips a position has twice as much to replay after a crash.</summary>
+    /// <summary>
+    /// The leader waits for a slow voter, because a voter that is still writing would skip the next checkpoint and have twice as
+    /// much log to replay after a crash.
+    /// </summary>
     [Fact]
     public void TheNextPositionWaitsForAVoterThatWritesMoreSlowly()
     {
@@ -305,8 +314,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// Only positions that were committed when the node started are skipped. Otherwise a node under load would write no
-    /// checkpoint until it has caught up.
+    /// A node skips only checkpoint positions that were already committed when it started. Otherwise a node under load would
+    /// write no checkpoint until it has caught up.
     /// </summary>
     [Fact]
     public void APositionChosenAfterTheStartIsWrittenDespiteABacklog()

@@ -140,7 +140,8 @@ public sealed class DiscardedLogTests
     }
 
     /// <summary>
-    /// A stale read returns what this node has applied. An empty state is not a valid result after the node has lost its state.
+    /// A stale read returns what this node has applied, so a node that has lost its state must reject the read instead of
+    /// reporting that nothing exists.
     /// </summary>
     [Fact]
     public void ANodeWithoutItsStateServesNoStaleReads()
@@ -168,7 +169,10 @@ public sealed class DiscardedLogTests
         Assert.NotEqual(LogIndex.Zero, StaleRead(cluster, victim).Index);
     }
 
-    /// <summary>Entries that only this node held were never committed, so it does not need to recover them.</summary>
+    /// <summary>
+    /// The discarded log ended with uncommitted entries that only this node held. The node must not wait to reach that index
+    /// again before it serves stale reads.
+    /// </summary>
     [Fact]
     public void StaleReadsResumeEvenIfTheDiscardedLogWasLonger()
     {

@@ -94,7 +94,8 @@ public sealed class HashVotesTests
         roots.AddReported(new NodeId(2), new LogIndex(30), 4);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
 
-        // A position that this node has is checked against its own root.
+        // A checkpoint position that this node has too is compared with its own root hash, so it does not count as undecided
+        // elsewhere.
         roots.Add(new LogIndex(40), 5);
         roots.AddReported(new NodeId(3), new LogIndex(40), 5);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));

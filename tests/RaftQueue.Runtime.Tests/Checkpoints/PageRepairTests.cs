@@ -36,8 +36,8 @@ public sealed class PageRepairTests
         Assert.Contains("a read for a peer found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes - before, 1, (48 + (2 * flipped)) * 200_000);
 
-        // The node has not verified all pages, and a later checkpoint inherits any corruption, so the marker stays. The next
-        // start reads all pages, finds no corruption and removes the marker.
+        // The corruption marker stays, because the node has not verified all pages and a later checkpoint inherits any
+        // corruption. The next start reads all pages, finds no corruption and removes the marker.
         LogIndex written = sender.Node!.Status().Shards[0].Checkpoint.Index;
         Load(cluster, 10);
         Assert.NotEqual(written, sender.Node!.Status().Shards[0].Checkpoint.Index);
@@ -51,8 +51,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// Checks the repair progress that GET /v1/cluster reports on the sender, and that pages which arrive together are synced
-    /// together.
+    /// The sender is the node that finds the corruption while sending its checkpoint. It must report its repair progress as shown
+    /// by GET /v1/cluster, and sync pages that arrive together only once.
     /// </summary>
     [Fact]
     public void RepairProgressIsReportedAndManyPagesShareOneSync()
@@ -96,7 +96,7 @@ public sealed class PageRepairTests
         Assert.True(CheckpointCheck.Check(sender.Disk, Checkpoint, _ => { }).CorruptionCount <= flipped - repaired);
     }
 
-    /// <summary>A background check also reads pages that no request accesses.</summary>
+    /// <summary>The background scrub finds corruption in pages that no request reads.</summary>
     [Fact]
     public void CorruptionOfUnreadPagesIsFoundAndRepaired()
     {
@@ -116,8 +116,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// Creating the marker file fails at first because the disk is full. The node retries, and repairs the corruption in the
-    /// meantime.
+    /// The disk is full when the node first tries to create the marker file that records the corruption. The node retries, and
+    /// repairs the pages in the meantime.
     /// </summary>
     [Fact]
     public void AMarkerThatFailsOnAFullDiskIsCreatedLater()
@@ -187,8 +187,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// The node that has the pages is unreachable. The sender keeps its checkpoint, marks it as corrupted, and repairs it when it
-    /// can.
+    /// The only node with intact copies of the corrupted pages is unreachable. The node that found the corruption keeps its
+    /// checkpoint, marks it as corrupted, and repairs it once the network heals.
     /// </summary>
     [Fact]
     public void PagesThatAreUnavailableNowAreRepairedLater()
@@ -215,7 +215,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// While its state is unconfirmed, the node does not serve its checkpoint, but it must remember which pages need repair.
+    /// A node's state is unconfirmed if it differs from another voter's and no majority has settled which is correct. The node
+    /// does not serve its checkpoint during that time, but it must remember which pages need repair.
     /// </summary>
     [Fact]
     public void ARepairResumesAfterTheStateWasUnconfirmed()
@@ -245,8 +246,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// Assigns the roles, then stops and wipes the receiver. The receiver contacts the sender first, because the sender is not
-    /// the leader.
+    /// Picks the leader, a follower that will send its checkpoint, and a follower that is stopped and wiped so that it needs one.
+    /// The wiped node contacts the sender first, because transfers prefer followers to the leader.
     /// </summary>
     private static (SimulatedNode Leader, SimulatedNode Sender, SimulatedNode Receiver) Roles(SimulatedCluster cluster)
     {

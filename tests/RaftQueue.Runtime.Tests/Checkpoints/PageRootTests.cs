@@ -9,8 +9,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// Tests pages that differ without affecting any result. The state hash cannot detect this, but comparing the page trees at
-/// checkpoint positions does.
+/// Tests replicas whose pages differ without affecting any command's result. The state hash cannot detect this, so nodes also
+/// compare the root hash of their page tree at each checkpoint position, a log index at which all nodes write a checkpoint.
 /// </summary>
 public sealed class PageRootTests
 {
@@ -27,7 +27,7 @@ public sealed class PageRootTests
         Flip(victim, 1);
         for (int i = 0; i < 5; i++)
             Enqueue(cluster, "small");
-        cluster.AwaitSameState(); // The state hashes are equal.
+        cluster.AwaitSameState(); // The flipped bit affects no result, so the state hashes still match.
         StateDivergedException stopped = Assert.Throws<StateDivergedException>(() => RunUntilNextCheckpoint(cluster));
         Assert.Contains("page tree of the checkpoint at index", stopped.Message, StringComparison.Ordinal);
         Assert.Contains("a majority of the voters has a different one", stopped.Message, StringComparison.Ordinal);
@@ -68,8 +68,8 @@ public sealed class PageRootTests
         Assert.NotEmpty(stopped);
         Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMarker)));
 
-        // The first node's report may have been lost when it stopped, even after a restart, so the remaining nodes cannot
-        // determine which state is correct.
+        // The root hash that the first node sent may have been lost when it stopped, even after a restart. The remaining nodes
+        // then keep running, but cannot determine which state is correct and must serve no requests.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
             foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning))
@@ -120,7 +120,7 @@ public sealed class PageRootTests
         SimulatedCluster cluster = Started(seed: 205);
         (SimulatedNode leader, SimulatedNode third, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
 
-        // The leader must be an unconfirmed node. It serves no requests, so load cannot trigger another checkpoint position.
+        // Make one of the two disagreeing nodes the leader. It serves no requests, so no load can trigger another checkpoint.
         cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
         cluster.RunFor(500);
         cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(new ShardId(0), leader.Id));
@@ -141,8 +141,8 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// The third node's state is not disputed, and it leads without load. It reports its page root, and only the diverged node
-    /// stops.
+    /// Two nodes disagree about a checkpoint that the third node skipped. When the third node leads, it must break the tie even
+    /// without load, and only the diverged node may stop.
     /// </summary>
     [Theory]
     [InlineData(208)]
@@ -175,7 +175,10 @@ public sealed class PageRootTests
         Enqueue(cluster, "served by the majority");
     }
 
-    /// <summary>The diverged node is down, and the third node skipped the disputed position. The next position decides.</summary>
+    /// <summary>
+    /// The diverged node is down, and the third node skipped the disputed checkpoint. The leader's state is confirmed when the
+    /// third node agrees with it on the next checkpoint.
+    /// </summary>
     [Fact]
     public void AnUnconfirmedLeaderResumesOnceAMajorityAgreesOnALaterPosition()
     {
@@ -196,8 +199,9 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// The voter may be unconfirmed because of a report from a node that has been reset since, and the leader has nothing to
-    /// compare. The next position is decided, after which no further one is needed.
+    /// A voter reports a checkpoint that the leader does not have, so the leader has no hash to compare. The voter may be waiting
+    /// for confirmation because it disagreed with a node that has since been reset. The leader must trigger exactly one more
+    /// checkpoint to settle this.
     /// </summary>
     [Fact]
     public void APositionThatOnlyOneVoterHasTriggersAnotherWithoutLoad()
@@ -263,8 +267,8 @@ public sealed class PageRootTests
     internal static string Big => $"\"{new string('x', 150_000)}\"";
 
     /// <summary>
-    /// Makes the leader differ from one follower at a position that the third node skips because it is still writing a
-    /// checkpoint.
+    /// Makes the leader's pages differ from one follower's at a checkpoint that the third node skips because it is still writing
+    /// an earlier one, so that no majority can break the tie.
     /// </summary>
     internal static (SimulatedNode Leader, SimulatedNode Third, SimulatedNode Wrong) CauseDisagreementAtSkippedPosition(
         SimulatedCluster cluster

@@ -40,7 +40,8 @@ public sealed class StateCorruptionTests
     }
 
     /// <summary>
-    /// The two logs are intact but start after the corrupted checkpoints. The third node has everything that was acknowledged.
+    /// The logs of the two corrupted nodes are intact, but cannot rebuild the state because they start after the corrupted
+    /// checkpoints. The third node has everything that was acknowledged.
     /// </summary>
     [Fact]
     public void TwoCorruptedNodesRecoverFromTheThird()
@@ -137,7 +138,8 @@ public sealed class StateCorruptionTests
         SimulatedNode victim = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
         cluster.Crash(victim, CrashMode.ProcessDeath);
         CorruptPagesOfTheNewestCheckpoint(victim.Disk);
-        cluster.Start(victim); // Reads the queue's page, which is corrupted, and then verifies all pages.
+        // On startup the node reads the queue's page, finds it corrupted, and then verifies all pages.
+        cluster.Start(victim);
         Assert.Contains("corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.True(victim.Disk.FileExists(Marker), "the marker must stay until a checkpoint is known to be intact");
         cluster.RunUntil(() => victim.Node!.IsReady, "the node is back");
@@ -203,8 +205,8 @@ public sealed class StateCorruptionTests
     }
 
     /// <summary>
-    /// Flips a bit in each selected slot except the superblocks, and creates the marker that makes the next start verify all
-    /// pages.
+    /// Flips a bit in each selected page slot of the checkpoint file, except the superblocks, and creates the marker that makes
+    /// the next start verify all pages.
     /// </summary>
     private static void Corrupt(SimulatedNode victim, Func<byte[], bool> shouldCorrupt)
     {

@@ -33,7 +33,10 @@ public sealed partial class TransferTests
         AwaitCaughtUp(cluster, behind);
     }
 
-    /// <summary>The ack is covered by the checkpoint, so this node never applies it as an entry.</summary>
+    /// <summary>
+    /// The lagging node receives the ack only as part of a checkpoint and never applies its log entry, but must still wake the
+    /// read that waits for the job.
+    /// </summary>
     [Fact]
     public void AReaderIsNotifiedWhenItsJobFinishedInEntriesCoveredByACheckpoint()
     {
@@ -62,8 +65,8 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// A node with the complete log can lead, even while its applied index is held below the checkpoint that it is about to
-    /// install.
+    /// A node that is installing a checkpoint does not apply the entry at the checkpoint's index, but can become leader if it has
+    /// the complete log. A lease request that waits there must get the job from that entry once the checkpoint is installed.
     /// </summary>
     [Fact]
     public void ALeaseRequestGetsAJobFromAnEntryCoveredByTheLeadersCheckpoint()

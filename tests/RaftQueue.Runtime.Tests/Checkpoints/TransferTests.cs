@@ -84,8 +84,8 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// The result of a request is read from the local state. If a node without state forwarded a request, it would be applied but
-    /// reported as unknown.
+    /// A node reads the result of a forwarded request from its own state. A node without state must therefore not forward
+    /// requests, because they would be applied but reported as unknown.
     /// </summary>
     [Fact]
     public void ANodeWithoutStateReportsRequestsAsNotApplied()
@@ -119,7 +119,7 @@ public sealed partial class TransferTests
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
         for (long offset = length / 4; offset < length; offset += length / 8)
             victim.Disk.FlipBit(CheckpointPath, offset, 3);
-        CreateMarker(victim, "damaged"); // As a node does after it has read a corrupted page.
+        CreateMarker(victim, "damaged"); // A node creates this marker after it has read a corrupted page.
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
         Assert.Contains("local pages were corrupt", cluster.History, StringComparison.Ordinal);
@@ -253,8 +253,8 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// Pages fetched before the restart are read in steps, so that progress is visible and a stopping node does not wait for the
-    /// rest.
+    /// After a restart, the node rereads the pages that it had already fetched in small steps, so that progress is visible and a
+    /// stopping node does not have to wait for all of them.
     /// </summary>
     [Fact]
     public void ResumingReportsProgressAndEndsWhenTheNodeStops()
@@ -387,8 +387,8 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// The pages are consistent with each other, so the wrong state would be loaded as the newest checkpoint at every later
-    /// start.
+    /// The sender announces a state hash that does not match the pages. The pages are consistent with each other, so if they were
+    /// installed, every later start would load the wrong state as the newest checkpoint.
     /// </summary>
     [Fact]
     public void AStateThatDiffersFromTheAnnouncedOneIsNotInstalled()
@@ -483,7 +483,7 @@ public sealed partial class TransferTests
         return cluster.Nodes.Find(node => node != leader)!;
     }
 
-    /// <summary>Waits until all pages are fetched and the apply loop is being instructed to stay below the checkpoint.</summary>
+    /// <summary>Waits until the node has fetched all pages of a checkpoint and begins to install it.</summary>
     private static void AwaitInstalling(SimulatedCluster cluster, SimulatedNode node)
     {
         cluster.RunUntil(() => node.Node!.Status().Shards[0].Transfer is { Phase: "installing" }, "all pages are fetched");

@@ -8,15 +8,16 @@ using static RaftQueue.Runtime.Tests.PageRootTests;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// The states of two of three nodes differ, and the third cannot break the tie. Both roll back, once, to the last checkpoint that
-/// a majority agreed on and replay the log.
+/// Tests the case in which two of three nodes have different states and the third cannot break the tie, which leaves both states
+/// unconfirmed. Both nodes roll back, once, to the last checkpoint that a majority agreed on and replay the log.
 /// </summary>
 public sealed class UnconfirmedStateTests
 {
     private const string Directory = "/data/shard-0";
 
     [Theory]
-    // The third node is back, but needs a checkpoint, which a node with an unconfirmed state does not serve.
+    // In the first case, the third node is running again but cannot break the tie, because it needs a checkpoint and unconfirmed
+    // nodes do not serve theirs.
     [InlineData(true)]
     [InlineData(false)]
     public void ReplayingTheLogResolvesTheDisagreement(bool thirdIsBack)
@@ -104,8 +105,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// Each run ends before the rollback timeout and adds another checkpoint that the other node contradicts. None of them may
-    /// replace the last checkpoint that a majority agreed on.
+    /// The nodes are restarted repeatedly before the rollback timeout expires, and each time they write another checkpoint on
+    /// which they disagree. These checkpoints must not replace the last one that a majority agreed on.
     /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
@@ -143,8 +144,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// A restarted node does not remember that its state was unconfirmed. If the third node installed its checkpoint, the wrong
-    /// state would have a majority.
+    /// A restarted node does not remember that its state was unconfirmed. It must still not serve its checkpoint, because a wrong
+    /// state would gain a majority if the third node installed it.
     /// </summary>
     [Fact]
     public void ARestartedUnconfirmedNodeDoesNotSendItsState()
@@ -180,8 +181,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// The leader skipped the position at which the other two nodes differ, and keeps running. Those two must serve no requests,
-    /// including ones that are already waiting.
+    /// The leader skipped the checkpoint on which its two followers disagree, so it keeps running. The followers must serve no
+    /// requests, including ones that are already waiting.
     /// </summary>
     [Fact]
     public void AnUnconfirmedFollowerServesNoRequestsUnderAConfirmedLeader()
@@ -230,8 +231,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// The other nodes contradict the node's earlier state, but it has replaced that state since. Without load, no later position
-    /// would confirm the new one.
+    /// A diverged node replaces its state with a peer's checkpoint. The disagreement about its old state must no longer count,
+    /// because without load no later checkpoint would confirm the new state.
     /// </summary>
     [Fact]
     public void InstallingACheckpointClearsAnEarlierDisagreement()

@@ -27,7 +27,8 @@ public sealed class FullQueueTests
         _cluster.StartAll();
         _cluster.AwaitLeader();
         Limit(2, "wait");
-        _cluster.RunFor(SoonMs); // A node that has not applied the setting yet would first try without waiting.
+        // Let every node apply the setting. Otherwise a node would send its first enqueue without waiting.
+        _cluster.RunFor(SoonMs);
     }
 
     [Fact]
@@ -64,7 +65,7 @@ public sealed class FullQueueTests
             Assert.Equal(done, calls.Count(call => call.IsCompleted));
         }
 
-        Assert.InRange(CommandsSent() - before, 15, 50); // One lease, one ack and one enqueue per round.
+        Assert.InRange(CommandsSent() - before, 15, 50); // Each round sends at least a lease, an ack and an enqueue.
     }
 
     [Fact]
@@ -84,7 +85,8 @@ public sealed class FullQueueTests
     public void AWaitThatTimesOutIsRejectedAndChangesNothing()
     {
         Await(Enqueue(_cluster.Nodes[0], 0, ["0", "1"]));
-        _cluster.RunFor(SoonMs); // A node that still saw free capacity would try immediately.
+        // Let every node learn that the queue is full. Otherwise a node would send its enqueue immediately.
+        _cluster.RunFor(SoonMs);
         long before = CommandsSent();
         using var callerGone = new CancellationTokenSource();
         Task<CommandOutcome>[] calls =
@@ -178,7 +180,8 @@ public sealed class FullQueueTests
     {
         Assert.Equal(ResultCode.BatchTooLarge, Await(Enqueue(_cluster.Nodes[0], LongMs, ["0", "1", "2"])).Code);
         CommandOutcome first = Await(Enqueue(_cluster.Nodes[1], LongMs, ["0", "1"], key: 7));
-        // A node that has not applied the first enqueue would wait for capacity and learn the result only at the end of its wait.
+        // Let every node apply the first enqueue. Otherwise the repeated request would wait for capacity and get the replayed
+        // result only at the end of its wait.
         _cluster.RunFor(SoonMs);
         CommandOutcome again = Await(Enqueue(_cluster.Nodes[2], LongMs, ["0", "1"], key: 7));
         Assert.True(

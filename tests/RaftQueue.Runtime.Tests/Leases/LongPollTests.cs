@@ -68,7 +68,7 @@ public sealed class LongPollTests
                 Queues(cluster.Await(Request(node, default), "the list of waiting requests"))
             );
 
-        // An unresponsive node is awaited only until the caller cancels.
+        // If a node does not respond, the request waits until the caller cancels it and then returns a partial list.
         cluster.Network.Isolate(new NodeId(3));
         using var cancellation = new CancellationTokenSource();
         ValueTask<ReadOnlyMemory<byte>[]> request = Request(cluster.Nodes[0], cancellation.Token);
@@ -239,7 +239,8 @@ public sealed class LongPollTests
     }
 
     /// <summary>
-    /// Simulates a request that ended with an unknown outcome. Otherwise the job would stay leased for an hour without a worker.
+    /// The lease request has already ended with an unknown outcome when the leader grants it a job. Unless the grant is revoked,
+    /// the job stays leased for an hour without a worker.
     /// </summary>
     [Fact]
     public void AGrantIsRevokedIfNoRequestAwaitsIt()

@@ -55,7 +55,10 @@ public sealed class ManyQueuesTests
         cluster.RunUntil(() => waiting.IsCompleted, "the request is served");
     }
 
-    /// <summary>One pass checks a limited number of queues, and the remaining waiters are checked in the next pass.</summary>
+    /// <summary>
+    /// The leader checks only a limited number of queues in each pass over the waiting requests, so it must reach the remaining
+    /// requests in later passes.
+    /// </summary>
     [Fact]
     public void TheLastOfManyWaitersGetsAJobThatEntersItsPullAheadWindow()
     {

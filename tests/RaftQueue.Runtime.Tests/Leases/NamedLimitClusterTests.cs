@@ -85,14 +85,15 @@ public sealed class NamedLimitClusterTests : IDisposable
         Work(Seconds * 1000);
         Assert.InRange(_startsMs.Count, perSecond * Seconds * 9 / 10, perSecond * Seconds);
         Assert.All(_workers, worker => Assert.NotEqual(0, worker.Started));
-        // A worker learns of a start up to a few milliseconds after the log has it.
+        // Allow 5 ms of slack, because a worker observes a job's start up to a few milliseconds after the log records it.
         Assert.All(_startsMs.Zip(_startsMs.Skip(perSecond)), pair =>
             Assert.InRange(pair.Second - pair.First, 995, long.MaxValue)
         );
     }
 
     /// <summary>
-    /// Messages between nodes take up to 6 ms, so borrowing one permit at a time would reach only a fraction of the rate.
+    /// Messages between nodes take up to 6 ms, so a shard that borrowed one permit at a time from the shard that owns the limit
+    /// would reach only a fraction of the rate.
     /// </summary>
     [Theory]
     [InlineData(0)]
@@ -126,7 +127,10 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.Equal(4, TestCommands.Grants(Await(Lease(NameIn(0, "q"), maxJobs: 9, waitMs: 0))).Count);
     }
 
-    /// <summary>A waiting request is known only to the leader's memory, while reservations are replicated state.</summary>
+    /// <summary>
+    /// Permit reservations are replicated state, but a waiting lease request exists only in the leader's memory. The reservation
+    /// for a job that needs two limits must nevertheless last while its worker waits.
+    /// </summary>
     [Fact]
     public void AWaitingWorkerKeepsPermitsReservedForAJobThatNeedsTwo()
     {
@@ -144,7 +148,10 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.Single(TestCommands.Grants(Await(waiting)));
     }
 
-    /// <summary>With <paramref name="withSingles"/>, most jobs need only the limit of their shard.</summary>
+    /// <summary>
+    /// Jobs on two shards need the same two cluster-wide limits and must not deadlock. If <paramref name="withSingles"/> is true,
+    /// each shard also has jobs that need only the limit that it owns.
+    /// </summary>
     [Theory]
     [InlineData(0, 1, true)]
     [InlineData(1, 0, true)]

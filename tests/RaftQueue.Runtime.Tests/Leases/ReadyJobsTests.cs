@@ -95,7 +95,7 @@ public sealed class ReadyJobsTests
         cluster.AwaitSameState();
         for (int i = 0; i < 3; i++)
         {
-            // The first request is expected to take all jobs, but its byte limit allows only one.
+            // The leader expects the first request to take all ready jobs, but that request's byte limit allows only one.
             Task<CommandOutcome> first = Lease(leader, ["work"], maxJobs: 20, waitMs: 0, maxBytes: 100);
             Task<CommandOutcome> second = Lease(leader, ["work"], maxJobs: 1, waitMs: 0);
             cluster.RunUntil(() => first.IsCompleted && second.IsCompleted, "both requests complete", SoonMs);
@@ -106,7 +106,10 @@ public sealed class ReadyJobsTests
         }
     }
 
-    /// <summary>One shard has no capacity for the request, and the other has no job for it.</summary>
+    /// <summary>
+    /// A lease request spans two shards. One shard rejects it because too many requests are waiting, and the other has no job for
+    /// it. The response must not claim that no job is ready.
+    /// </summary>
     [Fact]
     public void AResponseIsEmptyOnlyIfEveryShardIsEmpty()
     {

@@ -28,7 +28,8 @@ public sealed class UndeliveredLeaseTests
         cluster.RunFor(100);
         stalled.Loops!.Hold(stalledLoop, ManualLoopHost.Forever);
 
-        // Other traffic continues, more than a leader sends to a follower that stores nothing.
+        // Generate more traffic than the new leader will send to a follower whose disk stores nothing, so that the stalled node
+        // falls behind.
         for (int i = 0; i < 100; i++)
             cluster.Enqueue(other, "other", new string('1', 200_000));
         cluster.RunUntil(() => cluster.Leader() is { } leader && leader != stalled, "another node leads");
@@ -55,7 +56,8 @@ public sealed class UndeliveredLeaseTests
     }
 
     /// <summary>
-    /// The node sent its request twice. The worker acks the first grant, which frees the key, before the copy arrives.
+    /// A follower forwards the same lease request twice. The worker acks the job from the first copy, which frees the idempotency
+    /// key, before the second copy reaches the leader.
     /// </summary>
     [Theory]
     [InlineData(true)]

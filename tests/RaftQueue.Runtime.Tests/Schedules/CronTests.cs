@@ -74,9 +74,10 @@ public sealed class CronTests
     }
 
     [Theory]
-    [InlineData("0 12 13 * 5", "2026-02-06 2026-02-13 2026-02-20", "2026-02-01")] // the 13th and every Friday
+    // Both day fields are restricted, so either may match: the 13th and every Friday.
+    [InlineData("0 12 13 * 5", "2026-02-06 2026-02-13 2026-02-20", "2026-02-01")]
     [InlineData("0 12 13 * fri", "2026-04-10 2026-04-13 2026-04-17", "2026-04-05")]
-    // starts with an asterisk: Mondays with an odd date
+    // The day of the month starts with an asterisk, so both day fields must match: Mondays with an odd date.
     [InlineData("0 12 */2 * 1", "2026-02-09 2026-02-23 2026-03-09", "2026-02-03")]
     [InlineData("0 0 * * 7", "2026-02-08 2026-02-15", "2026-02-03")]
     [InlineData("0 0 * * 5-7", "2026-02-06 2026-02-07 2026-02-08 2026-02-13", "2026-02-03")]

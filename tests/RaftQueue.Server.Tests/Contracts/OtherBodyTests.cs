@@ -102,7 +102,8 @@ public sealed class OtherBodyTests
     }
 
     /// <summary>
-    /// Without truncation, the name would appear twice in the response, with each <c>/</c> escaped as <c>~1</c>.
+    /// If the error's JSON pointer were not truncated, a huge field name would appear twice in the response, with each <c>/</c>
+    /// escaped as <c>~1</c>.
     /// </summary>
     [Fact]
     public void AnErrorBelowALongNameHasAShortPointer()

@@ -119,7 +119,10 @@ public sealed class OutcomesTests
 
     private static Problem? Refused(CommandOutcome[] outcomes) => Outcomes.Refused(new ShardOutcomes(outcomes));
 
-    /// <summary>Returns the statuses of three tokens, which belong to the first, second and first shard respectively.</summary>
+    /// <summary>
+    /// Acks three tokens, of which the first and third belong to shard 0 and the second to shard 1. Returns their statuses given
+    /// each shard's outcome, or the error if the whole request fails.
+    /// </summary>
     private static string Statuses(params CommandOutcome[] outcomes)
     {
         using var scratch = new RequestScratch();

@@ -105,7 +105,7 @@ public sealed class LoopTests
             }
         });
         Assert.True(done.Wait(WaitTimeout));
-        // the loop's own thread may have run every iteration so far
+        // The loop's own thread may have run every iteration so far, so make sure that a caller runs at least one.
         RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0);
         loop.Stop();
         Assert.Equal(0, overlaps);
@@ -235,7 +235,7 @@ public sealed class LoopTests
             )
         );
 
-    /// <summary>Field 19 of a thread's stat file is its nice value (proc(5)).</summary>
+    /// <summary>Reads the loop thread's nice value from field 19 of its stat file; see proc(5).</summary>
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 0)]

@@ -56,14 +56,14 @@ public sealed class OpenConnectionsTests
         Assert.True(_connections.MayBeginWork(_opened[0].Connection));
         Assert.Empty(Closed());
 
-        // An idle extra connection is evicted in favor of a new one.
+        // A connection accepted beyond the limit is evicted in favor of a new one once it is idle.
         extra.Begin();
         Wait();
         Open(1);
         Assert.Equal([MaxConnections], Closed());
         Assert.False(_connections.MayBeginWork(extra));
 
-        // An idle regular connection is evicted so that an extra one can start work.
+        // An idle regular connection is evicted so that a connection accepted beyond the limit can start work.
         _opened[7].Connection.End(_clock.MonotonicMicroseconds);
         Assert.False(_connections.MayBeginWork(extra));
         Wait();

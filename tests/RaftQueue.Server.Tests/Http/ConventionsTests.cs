@@ -4,7 +4,10 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests the conventions that apply to all endpoints.</summary>
+/// <summary>
+/// Tests the HTTP conventions shared by all endpoints, such as error format, content types, origin checks, idempotency keys and
+/// body limits.
+/// </summary>
 public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -302,7 +305,10 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("true", again.Header("Idempotency-Replayed"));
     }
 
-    /// <summary>A stopping worker repeats its last request without waiting.</summary>
+    /// <summary>
+    /// A stopping worker repeats its last lease request with <c>waitMs</c> set to 0, which must not count as an idempotency
+    /// conflict.
+    /// </summary>
     [Fact]
     public async Task AKeyedLeaseRequestMayBeRepeatedWithADifferentWait()
     {
@@ -449,7 +455,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
             )
             {
                 if ((method, route.RoutePattern.RawText) == ("POST", "/"))
-                    continue; // the SQS endpoint
+                    continue; // Skip the SQS endpoint, which the OpenAPI document does not describe.
                 string address = route
                     .RoutePattern.RawText!.Replace("{", "", StringComparison.Ordinal)
                     .Replace("}", "", StringComparison.Ordinal);

@@ -4,7 +4,9 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests <c>GET /v1/queues/{queue}/dead/reasons</c> and <c>GET /v1/dead/reasons</c>.</summary>
+/// <summary>
+/// Tests the endpoints that group dead jobs by error: <c>GET /v1/queues/{queue}/dead/reasons</c> and <c>GET /v1/dead/reasons</c>.
+/// </summary>
 public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -11,7 +11,7 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
     {
         using Stream events = await OpenAsync("?queue=watched", null);
         using var reader = new StreamReader(events);
-        // a comment line arrives before any event
+        // The stream starts with a server-sent events comment line, before any event.
         Assert.StartsWith(":", await reader.ReadLineAsync(), StringComparison.Ordinal);
         await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
         string id = (await node.Http.PostAsync("/v1/queues/watched/jobs", "{}")).Json["id"]!.GetValue<string>();

@@ -27,7 +27,9 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
         int Count(string state) => counts[state]!.GetValue<int>();
     }
 
-    /// <summary>A client disconnect does not undo the finished jobs.</summary>
+    /// <summary>
+    /// The acks in a lease request take effect before its long poll ends, and a client disconnect does not undo them.
+    /// </summary>
     [Fact]
     public async Task JobsAreFinishedWhileTheRequestStillWaits()
     {
@@ -74,7 +76,8 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// The job has been leased again by the time of the repeat, so without the idempotency key the old token would be invalid.
+    /// The first request nacks a job and leases it again, which invalidates the old token. The repeated request succeeds only
+    /// because its idempotency key replays the first outcome.
     /// </summary>
     [Fact]
     public async Task ARepeatedRequestReplaysTheFirstOutcome()

@@ -3,7 +3,6 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests job groups against the API specification.</summary>
 public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests importing jobs that died in another system against the API specification.</summary>
+/// <summary>Tests enqueuing a job directly in the dead state, which is used to import dead jobs from another system.</summary>
 public sealed class ImportedDeadJobTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

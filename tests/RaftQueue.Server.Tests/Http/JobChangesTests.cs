@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests <c>PATCH</c> on a job against the API specification.</summary>
+/// <summary>Tests changing a job with <c>PATCH /v1/jobs/{id}</c>.</summary>
 public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

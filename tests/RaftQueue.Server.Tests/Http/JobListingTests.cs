@@ -112,7 +112,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(3, (await node.Http.GetReplyAsync("/v1/jobs?queue=large")).Json["jobs"]!.AsArray().Count);
         JsonArray jobs = (await node.Http.GetReplyAsync("/v1/jobs?queue=large&fields=payloadPreview")).Json["jobs"]!.AsArray();
         Assert.Equal(5, jobs.Count);
-        // at most 300 bytes, cut at a character boundary
+        // The preview is at most 300 bytes long and is cut at a character boundary.
         Assert.Equal("\"" + text[..149], jobs[0]!["payloadPreview"]!.GetValue<string>());
     }
 
@@ -135,7 +135,10 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains(rule, error["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    /// <summary>Job records are reused, so a newer job may be stored before an older one.</summary>
+    /// <summary>
+    /// The storage of deleted jobs is reused, so a newer job may be stored before an older one. The listing must still be in
+    /// creation order.
+    /// </summary>
     [Fact]
     public async Task PagingReturnsEachJobOnceInOrderDespiteConcurrentChanges()
     {
@@ -183,7 +186,9 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal("0, 1, 2, 3, 4, 5, 6, 7", await ListPayloadsAsync("queue=newest&order=oldest"));
     }
 
-    /// <summary>There are more jobs than a single search returns, so the listing must continue with another search.</summary>
+    /// <summary>
+    /// The queue has more jobs than one internal search of the shard returns, so paging to the end requires a second search.
+    /// </summary>
     [Theory]
     [InlineData("oldest")]
     [InlineData("newest")]

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests enqueuing, reading and cancelling jobs against the API specification.</summary>
+/// <summary>Tests the HTTP endpoints that enqueue, read and cancel jobs.</summary>
 public sealed class JobsTests(TestNode node) : IClassFixture<TestNode>
 {
     private const string NoSuchId = "00000000000000000000000000";

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests leases and the operations on them against the API specification.</summary>
+/// <summary>Tests the HTTP endpoints that lease jobs and that ack, nack, extend, release or reschedule a lease.</summary>
 public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -93,7 +93,8 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
-        // Wait until the server has dropped the request. A job granted to a keyed request could not be released again.
+        // Wait until the server has noticed the disconnect. Otherwise it could still grant the job to the old request, and a
+        // grant to a request with an idempotency key is not revoked.
         await Eventually.TrueAsync(() => node.Host.RequestsInFlight <= 0);
         await EnqueueAsync($"leave{key}", """{"payload":1}""");
         Reply reply = await LeaseAsync($$"""{"queues":["leave{{key}}"],"waitMs":10000}""");
@@ -146,7 +147,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
             leased.AddRange(reply.Json["jobs"]!.AsArray().Select(job => job!["queue"]!.GetValue<string>()));
         } while (leased.Count < 80);
         Assert.InRange(leased.Take(40).Count(queue => queue == "share-a"), 26, 34);
-        Assert.Equal(40, leased.Count(queue => queue == "share-b")); // gets every request once the other queue is empty
+        Assert.Equal(40, leased.Count(queue => queue == "share-b")); // share-b gets every request once share-a is empty.
     }
 
     [Fact]

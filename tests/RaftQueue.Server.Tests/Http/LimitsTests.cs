@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests pausing and queue limits against the API specification.</summary>
+/// <summary>Tests pausing and deleting queues, attempt timeouts, and a queue's limits on concurrency, rate and size.</summary>
 public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -152,8 +152,8 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// Waiting requests with large bodies may use half of the body budget. Beyond that, a request that would have to wait is
-    /// rejected immediately, and other queues are still served.
+    /// Enqueues that wait for capacity in a full queue may use only half of the node's memory budget for request bodies. Beyond
+    /// that, an enqueue that would have to wait is rejected immediately, so that other queues are still served.
     /// </summary>
     [Fact]
     public async Task WaitingLargeBodiesLeaveCapacityForOtherRequests()
@@ -179,7 +179,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
                 )
             ).Status
         );
-        // Resuming all of them concurrently may overload the node, so 503 is also acceptable.
+        // The setting change wakes all waiting enqueues together, which may overload the node, so 503 is also acceptable.
         Assert.All(await Task.WhenAll(waiting), reply => Assert.True(reply.Status is 429 or 503, reply.Text));
     }
 

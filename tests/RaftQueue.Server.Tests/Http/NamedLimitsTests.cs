@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests named limits against the API specification.</summary>
+/// <summary>Tests named limits, which are concurrency and rate limits that jobs of any queue can share.</summary>
 public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

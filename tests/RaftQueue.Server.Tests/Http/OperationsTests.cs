@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests purge, redrive, retry and bulk changes against the API specification.</summary>
+/// <summary>Tests the HTTP endpoints for purge, redrive, retry and bulk changes.</summary>
 public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -3,7 +3,6 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests the queue, cluster and health endpoints against the API specification.</summary>
 public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -46,7 +45,6 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("\"backoff\":\"linear\"", reply.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Job headers can have any name, including the name of a setting.</summary>
     [Fact]
     public async Task AHeaderMayHaveTheNameOfASetting()
     {

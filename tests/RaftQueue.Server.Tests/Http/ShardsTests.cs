@@ -128,7 +128,10 @@ public sealed class ShardsTests : IAsyncLifetime
         );
     }
 
-    /// <summary>Like an expired job in the same shard, it rejects the request only if a new job would depend on it.</summary>
+    /// <summary>
+    /// A dependency in another shard that no longer exists is treated like one in the same shard: the request is rejected only if
+    /// it would create a job that depends on it.
+    /// </summary>
     [Fact]
     public async Task AnExpiredDependencyInAnotherShardRejectsTheRequest()
     {

@@ -3,9 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>
-/// Tests follow-up jobs (<c>then</c>), which are enqueued when another job finishes, against the API specification.
-/// </summary>
+/// <summary>Tests follow-up jobs (<c>then</c>), which are enqueued when another job finishes.</summary>
 public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
 {
     [Theory]
@@ -28,7 +26,8 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// A repeat with the same key gets the original response. A repeat without a key also has no further effect.
+    /// Repeating an ack never enqueues its follow-up jobs again. With the same idempotency key, the repeat also gets the original
+    /// response.
     /// </summary>
     [Fact]
     public async Task ARepeatEnqueuesNothing()

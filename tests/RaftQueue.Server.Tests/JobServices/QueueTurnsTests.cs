@@ -28,7 +28,10 @@ public sealed class QueueTurnsTests
         }
     }
 
-    /// <summary>Models the case in which the first queue is empty.</summary>
+    /// <summary>
+    /// If the heaviest queue is empty, a request goes to the next queue in its order, so the other queues must come next in
+    /// proportion to their weights.
+    /// </summary>
     [Fact]
     public void TheShareOfAnEmptyQueueIsDividedByWeight()
     {

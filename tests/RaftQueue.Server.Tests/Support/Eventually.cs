@@ -5,7 +5,9 @@ namespace RaftQueue.Server.Tests.Support;
 /// <summary>Waits for a condition instead of a fixed time, so that a slow machine delays a test without failing it.</summary>
 internal static class Eventually
 {
-    /// <summary>A generous timeout whose only purpose is to keep a broken build from hanging.</summary>
+    /// <summary>
+    /// How long to wait for a condition. The value is generous, because its only purpose is to keep a failing test from hanging.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     public static Task TrueAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
@@ -22,8 +24,8 @@ internal static class Eventually
     }
 
     /// <summary>
-    /// Repeats a GET until the response contains the text, and returns that response. <c>/metrics</c> and
-    /// <c>/v1/leases/waiting</c> omit what the node cannot read within a second.
+    /// Repeats a GET until the response contains <paramref name="text"/>, and returns that response. Retrying is necessary
+    /// because <c>/metrics</c> and <c>/v1/leases/waiting</c> omit data that the node cannot read within a second.
     /// </summary>
     public static async Task<Reply> GetContainingAsync(this HttpClient http, string path, string text)
     {

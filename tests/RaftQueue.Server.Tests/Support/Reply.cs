@@ -16,11 +16,10 @@ public sealed record Reply(int Status, HttpResponseMessage Message, byte[] Body)
     public string? Header(string name) =>
         Message.Headers.TryGetValues(name, out IEnumerable<string>? values) ? string.Join(",", values) : null;
 
-    /// <summary>The pointers of the problem's errors, in order.</summary>
+    /// <summary>The JSON pointers in the <c>errors</c> array of a problem response, in order.</summary>
     public IEnumerable<string> Pointers => Json["errors"]?.AsArray().Select(error => error!["pointer"]!.GetValue<string>()) ?? [];
 }
 
-/// <summary>Helpers for sending HTTP requests.</summary>
 public static class Requests
 {
     public static Task<Reply> PostAsync(

@@ -17,7 +17,7 @@ public sealed class TestNode : IAsyncLifetime
 
     internal TestNode(Dictionary<string, string?> extra) => _extra = extra;
 
-    /// <summary>Gets the node's peer address.</summary>
+    /// <summary>The host and port on which the node listens for other nodes.</summary>
     public string Peer { get; private set; } = "";
 
     public RaftQueueHost Host => _host!;

@@ -18,7 +18,6 @@ internal sealed class PairOfNodes : IAsyncDisposable
     /// <summary>Returns the HTTP address of a running node.</summary>
     public Uri AddressOf(int id) => _hosts[id - 1]!.Address;
 
-    /// <summary>Starts node 1 or node 2.</summary>
     public async Task StartAsync(int id)
     {
         var settings = new Dictionary<string, string?>

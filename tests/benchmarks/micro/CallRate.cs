@@ -11,8 +11,8 @@ internal static class CallRate
     /// </summary>
     public const int WarmUpRounds = 12;
 
-    /// <summary>Returns the jobs per second achieved by concurrent callers that each make calls sequentially.</summary>
-    /// <param name="callers">The number of concurrent calls.</param>
+    /// <summary>Measures throughput in jobs per second.</summary>
+    /// <param name="callers">The number of concurrent callers, each of which makes its calls sequentially.</param>
     /// <param name="duration">The time after which no new call starts.</param>
     /// <param name="call">Makes one call and returns the number of jobs that it processed.</param>
     public static async Task<double> MeasureAsync(int callers, TimeSpan duration, Func<Task<int>> call)

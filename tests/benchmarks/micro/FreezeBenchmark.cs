@@ -6,7 +6,8 @@ using RaftQueue.Storage;
 namespace RaftQueue.Benchmarks;
 
 /// <summary>
-/// Measures how long a freeze pauses the apply loop, with all pages dirty and with few, and how long settling takes.
+/// Measures how long <c>PageStore.Freeze</c>, which captures the pages for a checkpoint, pauses the apply loop, both with all
+/// pages dirty and with few. Also measures how long the store takes to leave the frozen state once the checkpoint is written.
 /// </summary>
 internal static class FreezeBenchmark
 {

@@ -17,10 +17,8 @@ internal sealed class Meter
     /// <summary>Gets the number of bytes that read calls have returned since the meter was created.</summary>
     public long ReadBytes => Status("/proc/self/io", "rchar:") - _read;
 
-    /// <summary>Gets the current resident memory in MiB.</summary>
     public static long ResidentMiB => Status("/proc/self/status", "VmRSS:") / 1024;
 
-    /// <summary>Gets the peak resident memory in MiB.</summary>
     public static long PeakMiB => Status("/proc/self/status", "VmHWM:") / 1024;
 
     public static void Report(string line) => Console.WriteLine(line);

@@ -11,9 +11,10 @@ using RaftQueue.Storage;
 namespace RaftQueue.Benchmarks;
 
 /// <summary>
-/// Fills a state with 100-byte jobs scheduled over 30 days, in batches of 1,000. As on a node, background threads maintain the
-/// file and write a checkpoint for every 64 MiB of entries. The benchmark then reopens the state and reads random jobs. For
-/// pauses of the apply loop it also reports the longest CPU time, which is not affected by other load on the machine.
+/// Benchmarks the state of one shard on a real disk. It enqueues 100-byte jobs scheduled over 30 days, in batches of 1,000, while
+/// background threads maintain the file and write a checkpoint for every 64 MiB of entries, as on a node. It then reopens the
+/// state, reads random jobs, and leases and reschedules jobs. Pauses of the apply loop are also reported in CPU time, which other
+/// load on the machine does not affect.
 /// </summary>
 internal sealed class StateBenchmark : IDisposable
 {
@@ -40,7 +41,9 @@ internal sealed class StateBenchmark : IDisposable
     private (double WallMs, double CpuMs) _longestSettle;
     private Task _maintenance = Task.CompletedTask;
     private int _checkpoints;
-    private bool _isWarmUp; // the first iterations include JIT compilation
+
+    // True until two checkpoints have started. Pauses are not recorded in that time, because they include JIT compilation.
+    private bool _isWarmUp;
 
     private StateBenchmark(string directory, int residentPages)
     {
@@ -144,7 +147,8 @@ internal sealed class StateBenchmark : IDisposable
         int found = 0;
         for (int i = 0; i < reads; i++)
         {
-            // A page holds 42 records, but slots are numbered as if it held 64.
+            // Convert a random record number to its slot in the job table. A page holds 42 job records, but slots are numbered as
+            // if it held 64.
             long record = _random.NextBelow(jobs);
             long slot = ((record / 42) << 6 | (record % 42)) + 1;
             _body.Clear();

@@ -4,7 +4,10 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>Measurements that are taken from outside the node processes.</summary>
+/// <summary>
+/// Measures a running cluster's memory, storage and job counts from outside its processes, using /proc, the data directories and
+/// the HTTP API.
+/// </summary>
 internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOptions options)
 {
     private const long OverheadMiB = 300;
@@ -40,7 +43,7 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
             if (ShardNumbers.Of(node) is not { } numbers)
                 continue;
             double live = numbers.Allocated * 4096.0;
-            // small before the first checkpoint
+            // Before the first checkpoint, the file may be smaller than the live state.
             double file = new FileInfo(Path.Combine(node.DataDirectory, "shard-0", "checkpoint")).Length;
             Console.WriteLine(
                 $"  node {node.Id}: {live / jobs:0.0} bytes per job in {numbers.Allocated:N0} pages, "

@@ -34,7 +34,7 @@ internal sealed class ScaleOptions
 
     public long BudgetMiB { get; }
 
-    /// <summary>Gets the number of jobs per second that are leased and rescheduled.</summary>
+    /// <summary>Gets the target rate, in jobs per second, at which the benchmark leases and reschedules jobs.</summary>
     public long Rate { get; }
 
     public long Seconds { get; }

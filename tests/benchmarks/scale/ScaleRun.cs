@@ -42,7 +42,7 @@ internal sealed class ScaleRun
         cluster.KillAll();
     }
 
-    /// <summary>Runs the largest requests on a cluster with few jobs.</summary>
+    /// <summary>Checks memory use under many concurrent multi-megabyte requests, on a cluster with few jobs.</summary>
     public static void Large(ScaleOptions options, Verdict verdict)
     {
         using Cluster cluster = Start(options, "large");
@@ -207,7 +207,9 @@ internal sealed class ScaleRun
         _measurements.Resident("after the restarts");
     }
 
-    /// <summary>Restarts a node with an empty data directory.</summary>
+    /// <summary>
+    /// Replaces a follower by restarting it with an empty data directory, and measures how long it takes to catch up.
+    /// </summary>
     private void Replace()
     {
         ClusterNode lost = Follower();

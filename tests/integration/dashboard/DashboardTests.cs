@@ -137,7 +137,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             await Expect(page.GetByText("Loading failure reasons…")).ToHaveCountAsync(0);
             foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
             {
-                // With reduced motion, the new colors apply immediately.
+                // Reduced motion disables transitions, so the contrast check sees the final colors.
                 await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
                 AxeResult result = await page.RunAxe();
                 Assert.True(
@@ -149,7 +149,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
                 );
             }
 
-            // Repeat the check, because elements that redraw on resize may lag behind.
+            // Resize and check several times, because an element that redraws on resize may be too wide only briefly.
             for (int turn = 0; turn < 10; turn++)
             {
                 await page.SetViewportSizeAsync(1280, 800);

@@ -133,7 +133,7 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
         {
             ILocator rows = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "RefundRefused" });
             await rows.First.GetByRole(AriaRole.Button, new() { Name = "Retry" }).ClickAsync();
-            // the new list no longer contains the retried job
+            // The refreshed list no longer contains the retried job, but the rows must not move while the pointer is over them.
             await Expect(page.GetByText("The list has changed.")).ToBeVisibleAsync();
             await Expect(rows.First).ToContainTextAsync("Retried");
             await Expect(rows).ToHaveCountAsync(3);

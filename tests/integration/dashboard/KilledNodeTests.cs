@@ -30,7 +30,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await Expect(Node(leader)).ToContainTextAsync("leader");
             await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
 
-            // Only the leader knows the replication progress of the other nodes.
+            // Switch to the leader's dashboard, because only the leader knows the replication progress of the other nodes.
             await page.GetByRole(AriaRole.Link, new() { Name = $"view on node {leader}" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/cluster").AbsoluteUri);
             await Expect(Node(others[0])).ToContainTextAsync("Up to date");

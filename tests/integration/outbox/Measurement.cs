@@ -8,8 +8,8 @@ using RaftQueue.Outbox;
 namespace RaftQueue.Orders;
 
 /// <summary>
-/// Measures the overhead of the relay, which neither loses nor duplicates rows, compared with simply deleting the rows and then
-/// enqueuing them.
+/// Measures the overhead of the outbox relay, which neither loses nor duplicates jobs, compared with a naive approach that
+/// deletes the outbox rows and then enqueues their jobs.
 /// </summary>
 internal sealed class Measurement(DbDataSource database, RaftQueueClient client)
 {

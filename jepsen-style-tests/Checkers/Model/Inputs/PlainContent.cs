@@ -45,7 +45,8 @@ public static class PlainContent
     }
 
     /// <summary>
-    /// Formats the content as text, treating an empty list as absent. Without lists, only the string fields are included.
+    /// Formats the content as text, treating an empty list as absent. If <paramref name="withLists"/> is false, only the string
+    /// fields are included.
     /// </summary>
     public static string Text(ModelMap content, bool withLists = true)
     {

@@ -12,7 +12,10 @@ public sealed record PlainJob
     public bool Bytes { get; init; }
     public string? ContentType { get; init; }
 
-    /// <summary>See <see cref="PlainContent"/>.</summary>
+    /// <summary>
+    /// The fields that the state machine stores but never interprets, such as the type, tags and headers. See
+    /// <see cref="PlainContent"/>.
+    /// </summary>
     public ModelMap Content { get; init; } = new();
     public string? Source
     {

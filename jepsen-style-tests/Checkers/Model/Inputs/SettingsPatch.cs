@@ -17,7 +17,9 @@ public sealed record SettingsPatch
     /// <summary>The non-numeric defaults, in the representation of <see cref="ModelMap"/>.</summary>
     public List<(string Name, object? Value)> OtherDefaults { get; init; } = [];
 
-    /// <summary>The settings that limit the queue, in the representation of <see cref="ModelMap"/>.</summary>
+    /// <summary>
+    /// Top-level settings that restrict the queue, such as its concurrency or rate, as <see cref="ModelMap"/> values.
+    /// </summary>
     public List<(string Name, object? Value)> Limits { get; init; } = [];
 
     public ModelMap ToMap()

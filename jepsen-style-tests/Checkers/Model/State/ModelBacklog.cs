@@ -6,13 +6,15 @@ public sealed class ModelBacklog
     /// <summary>The number of entries that left due work for the next entry.</summary>
     public long Entries { get; set; }
 
-    /// <summary>The number of lease requests that had to process their queue's overdue timers.</summary>
+    /// <summary>
+    /// The number of lease requests that arrived during a timer backlog and had to process their queue's overdue timers.
+    /// </summary>
     public long Leases { get; set; }
 
-    /// <summary>The number of jobs accessed during a backlog by a call on a lease, a cancel or a repeat.</summary>
+    /// <summary>The number of times that a command, such as an ack or a cancel, accessed a job during a timer backlog.</summary>
     public long Calls { get; set; }
 
-    /// <summary>The number of lookups of a held unique key during a backlog.</summary>
+    /// <summary>The number of lookups of a held unique key during a timer backlog.</summary>
     public long Keys { get; set; }
 
     public void Add(ModelBacklog other)

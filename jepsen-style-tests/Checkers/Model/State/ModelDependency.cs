@@ -22,7 +22,9 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public string? Result { get; set; }
 
-    /// <summary>The version of the latest report from the job's shard.</summary>
+    /// <summary>
+    /// For a dependency in another shard: the version of the latest status report received, so that older reports are ignored.
+    /// </summary>
     public ulong Version { get; set; }
 
     /// <summary>

@@ -2,7 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>The arguments of a call for one lease. Each verb uses only some of the fields.</summary>
+/// <summary>
+/// The arguments for one lease in an ack, nack, extend, release or reschedule. Each kind of call uses only some of the fields.
+/// </summary>
 public sealed record ModelItem(LeaseToken Token)
 {
     /// <summary>The result of an ack, the error of a nack or the progress of an extend.</summary>

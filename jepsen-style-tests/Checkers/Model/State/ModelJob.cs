@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job as the API specification describes it.</summary>
+/// <summary>The reference model's state of one job.</summary>
 public sealed class ModelJob
 {
     public ulong Sequence { get; init; }
@@ -33,13 +33,22 @@ public sealed class ModelJob
 
     public string? Group { get; init; }
 
-    /// <summary>Whether the job holds a slot in its group, because it may start or has started and is not finished.</summary>
+    /// <summary>
+    /// Whether the job occupies one of its group's concurrency slots. It does so from when it is allowed to start until it
+    /// finishes.
+    /// </summary>
     public bool HasGroupSlot { get; set; }
 
-    /// <summary>Whether the last lease pulled the job ahead while it had no slot in its group.</summary>
+    /// <summary>
+    /// Whether the job's last lease was granted before its due time (with <c>pullAheadMs</c>) and took a group slot only for that
+    /// lease. If the lease is released without a delay, the slot is freed again.
+    /// </summary>
     public bool BorrowsGroupSlot { get; set; }
 
-    /// <summary>Whether the job was released after it got its slot and has not been given a new due time since.</summary>
+    /// <summary>
+    /// Whether the job's lease was released and the job keeps its place at the head of its group. Setting a new due time clears
+    /// this.
+    /// </summary>
     public bool IsReleasedHead { get; set; }
 
     /// <summary>The indexes at which a newer job with the same unique key replaced this job.</summary>
@@ -58,7 +67,9 @@ public sealed class ModelJob
     /// <summary>The job's entry in <see cref="ModelQueue.Limited"/> while it is ready and has limits.</summary>
     internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedEntry { get; set; }
 
-    /// <summary>The shard's current usage of all limits.</summary>
+    /// <summary>
+    /// The shard's named limits and their current usage, from which the job determines whether a limit holds it back.
+    /// </summary>
     internal ModelLimits LimitUsage { get; init; } = new();
 
     /// <summary>The first limit that prevents the job from starting.</summary>
@@ -69,7 +80,9 @@ public sealed class ModelJob
 
     public bool RunsAfterFailure { get; set; }
 
-    /// <summary>The dependencies that keep the job from running, each with the status that the job saw last.</summary>
+    /// <summary>
+    /// The dependencies that keep the job from running, each with the status of which the job was last notified.
+    /// </summary>
     public Dictionary<ModelDependency, DependencyStatus> Unmet { get; } = [];
 
     /// <summary>Whether the job is blocked by its dependencies.</summary>
@@ -80,7 +93,7 @@ public sealed class ModelJob
     /// <summary>The time at which the last dependency was met; null if the job never waited for one.</summary>
     public long? WaitedUntil { get; set; }
 
-    /// <summary>The record that dependents of the job's current run refer to; null if there are no such dependents.</summary>
+    /// <summary>The record through which other jobs depend on this job's current run, or null if none does.</summary>
     public ModelDependency? AsDependency
     {
         get => field is { IsInUse: true } ? field : null;
@@ -95,7 +108,7 @@ public sealed class ModelJob
     /// <summary>Whether any job depends on this one, including dependents that recorded the success of an earlier run.</summary>
     public bool HasDependents => _everAsDependency.Exists(dependency => dependency.IsInUse);
 
-    /// <summary>The first jobs in the same shard that are still subscribed to this job.</summary>
+    /// <summary>The sequence numbers of up to 100 jobs in the same shard that are still waiting for this job's outcome.</summary>
     public string Dependents =>
         string.Join(
             ' ',
@@ -139,10 +152,12 @@ public sealed class ModelJob
     /// <summary>The value of <see cref="RunAt"/> when the job's last lease expired.</summary>
     public long RunAtBeforeExpiry { get; set; }
 
-    /// <summary>Whether the job is ready because it was released.</summary>
+    /// <summary>
+    /// Whether the job is ready because its lease was released, which puts it ahead of other ready jobs of the same priority.
+    /// </summary>
     public bool WasRequeued { get; set; }
 
-    /// <summary>The sort key among released jobs.</summary>
+    /// <summary>The key by which ready jobs whose leases were released are ordered among themselves.</summary>
     public (long RunAt, ulong Sequence) RequeueOrder => (RunAt, Sequence);
 
     /// <summary>The recurring schedule that created the job. <c>ScheduledFor</c> is the occurrence.</summary>
@@ -153,7 +168,10 @@ public sealed class ModelJob
     /// <summary>The dead or moved job from which this job was created.</summary>
     public string? Origin { get; set; }
 
-    /// <summary>For a dead letter, see <see cref="ModelDeadLetter.DiedIn"/>.</summary>
+    /// <summary>
+    /// For a dead letter: the hashes of the names of the queues in which the job has already died. They prevent cycles between
+    /// dead letter queues.
+    /// </summary>
     public IReadOnlyList<ulong> DiedIn { get; set; } = [];
 
     /// <summary>
@@ -171,8 +189,8 @@ public sealed class ModelJob
     public const long RetainUntilMoved = (1L << 48) - 1;
 
     /// <summary>
-    /// Whether the job is dead and in transit to another shard. Its state cannot change until the leader reports the outcome of
-    /// the move.
+    /// Whether the job is dead and is being sent to a dead letter queue in another shard. Its state cannot change until the
+    /// leader reports the outcome of the move.
     /// </summary>
     public bool IsInTransit => State == JobState.Dead && RemoveAt == RetainUntilMoved;
 

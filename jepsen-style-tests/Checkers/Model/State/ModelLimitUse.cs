@@ -4,13 +4,13 @@ namespace RaftQueue.Checkers.Model;
 
 /// <summary>
 /// The usage of one named limit. Its rate works like a queue's rate, but counts only jobs that started while a rate was set.
-/// Changing the rate keeps the debt accumulated under the previous rate.
+/// Changing the rate does not refill the burst allowance.
 /// </summary>
 public sealed class ModelLimitUse
 {
     private ModelStarts _starts = new();
     private long _lastStart = -1;
-    private Int128 _owed; // in units of 1/perMs of a start
+    private Int128 _owed; // the used part of the burst allowance; each job start adds perMs
     private long _owedAt;
 
     /// <summary>The number of leased jobs that use the limit.</summary>
@@ -31,7 +31,10 @@ public sealed class ModelLimitUse
             && ((Int128)(rate.Burst - reserved) * rate.PerMs) - Owed(rate, now) >= rate.PerMs;
     }
 
-    /// <summary>Takes a permit for a new lease or, if <paramref name="starts"/> is false, for a lease that continues.</summary>
+    /// <summary>
+    /// Takes a permit for a new lease. If <paramref name="starts"/> is false, the job is already running (for example, its
+    /// expired lease was restored), so it counts only against the concurrency and not the rate.
+    /// </summary>
     public void Take(Limit? limit, long now, bool starts)
     {
         if (starts && limit?.Rate is { } rate)

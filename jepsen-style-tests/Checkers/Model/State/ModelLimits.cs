@@ -12,7 +12,6 @@ public sealed class ModelLimits
     private readonly Dictionary<string, Limit> _settings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ModelLimitUse> _uses = new(StringComparer.Ordinal);
 
-    /// <summary>The cluster time in Unix ms.</summary>
     public long Now { get; set; }
 
     public int Count => _settings.Count;
@@ -41,7 +40,9 @@ public sealed class ModelLimits
 
     /// <summary>Returns whether the limit has a permit for a job.</summary>
     /// <param name="job">The job, which may use a permit that is reserved for it; null for any job.</param>
-    /// <param name="starts">False if the job only continues, so that the rate does not apply.</param>
+    /// <param name="starts">
+    /// False if the job is resuming an expired lease instead of starting, so that the rate does not apply.
+    /// </param>
     public bool HasPermit(string name, ModelJob? job = null, bool starts = true)
     {
         if (For(name) is not { } limit)
@@ -66,7 +67,10 @@ public sealed class ModelLimits
 
     public bool HavePermits(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
 
-    /// <summary>The claims by limit name, including expired claims.</summary>
+    /// <summary>
+    /// For each limit name, the <see cref="ModelClaim"/> of the job for which permits may be reserved. Expired claims are
+    /// included.
+    /// </summary>
     internal Dictionary<string, ModelClaim> Claims { get; } = new(StringComparer.Ordinal);
 
     internal ModelClaim? ClaimOn(string name) =>

@@ -11,7 +11,6 @@ public sealed class ModelMap
 {
     private readonly SortedDictionary<string, object?> _fields = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the value of a field, or null if the field does not exist.</summary>
     public object? this[string name]
     {
         get => _fields.GetValueOrDefault(name);
@@ -23,7 +22,6 @@ public sealed class ModelMap
     /// <summary>The alternating names and values, sorted by name. All values must be strings.</summary>
     public string[] Pairs => [.. _fields.SelectMany(pair => new[] { pair.Key, (string)pair.Value! })];
 
-    /// <summary>Creates a map from alternating names and values.</summary>
     public static ModelMap OfPairs(string[] pairs)
     {
         var map = new ModelMap();

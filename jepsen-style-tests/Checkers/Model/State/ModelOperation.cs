@@ -20,13 +20,15 @@ public sealed class ModelOperation
     /// <summary>The target queue of a move.</summary>
     public string? To { get; init; }
 
-    /// <summary>The highest job sequence number when the operation was accepted.</summary>
+    /// <summary>The highest job sequence number when the operation was accepted. Jobs created later are not affected.</summary>
     public ulong Through { get; init; }
 
     /// <summary>The index of the entry that accepted the operation.</summary>
     public long AcceptedAt { get; init; }
 
-    /// <summary>The highest fence when the operation was accepted.</summary>
+    /// <summary>
+    /// The highest lease fence when the operation was accepted. Any lease with a higher fence was granted afterwards.
+    /// </summary>
     public ulong FenceBefore { get; init; }
 
     /// <summary>The index of the entry that finished the operation; null while it runs.</summary>

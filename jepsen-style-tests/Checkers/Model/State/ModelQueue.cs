@@ -13,12 +13,15 @@ public sealed class ModelQueue
     [.. Enumerable.Range(0, JobLimits.MaxPriority + 1).Select(_ => new LinkedList<ModelJob>())];
 
     /// <summary>
-    /// The ready jobs with named limits, in the order in which a purge finds them. Within a wait list, released jobs come first,
-    /// by sequence number, followed by the others in the order in which they became ready.
+    /// The ready jobs with named limits, in the order in which a purge finds them. Jobs with the same set of limits form one wait
+    /// list (<c>Line</c>). Within it, for each priority, released jobs come first, by sequence number, followed by the others in
+    /// the order in which they became ready.
     /// </summary>
     public SortedSet<(long Line, int Priority, bool IsNew, long Turn, ulong Sequence)> Limited { get; } = [];
 
-    /// <summary>The last position assigned to a ready job with named limits.</summary>
+    /// <summary>
+    /// The counter from which a job with named limits gets its position in <see cref="Limited"/> when it becomes ready.
+    /// </summary>
     public long LastLimited { get; set; }
 
     /// <summary>Earlier values of <c>groupConcurrency</c>, and when each was replaced (Unix ms).</summary>
@@ -36,12 +39,14 @@ public sealed class ModelQueue
     /// <summary>The jobs that wait for their dependencies.</summary>
     public LinkedList<ModelJob> Dependent { get; } = new();
 
-    /// <summary>The last position assigned in a group's wait list.</summary>
+    /// <summary>
+    /// The counter from which a job gets its position in <see cref="Blocked"/> when it starts waiting for a group slot.
+    /// </summary>
     public long LastGroupWaitPosition { get; set; }
 
     /// <summary>
-    /// The last group whose waiting jobs were admitted after <c>groupConcurrency</c> was raised; null if no admission is in
-    /// progress.
+    /// After <c>groupConcurrency</c> is raised, waiting jobs get the new slots group by group. This is the id of the last group
+    /// that has been handled, or null if no such pass is in progress.
     /// </summary>
     public long? AdmittedThroughGroup { get; set; }
 
@@ -69,7 +74,6 @@ public sealed class ModelQueue
     /// </summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>Whether leasing is paused.</summary>
     public bool IsPaused { get; set; }
 
     public ModelRate? Rate { get; set; }
@@ -114,10 +118,16 @@ public sealed class ModelQueue
     /// <summary>The next job to deliver among those without named limits.</summary>
     public ModelJob? FirstReady => Ready.LastOrDefault(jobs => jobs.Count > 0)?.First!.Value;
 
-    /// <summary>The ready job that may claim permits because it needs several.</summary>
+    /// <summary>
+    /// The queue's first ready job that needs permits from several limits, for which permits may be reserved so that it is not
+    /// starved; null if there is none.
+    /// </summary>
     internal ModelJob? Nominee { get; set; }
 
-    /// <summary>Whether a younger job that needs fewer permits has overtaken the nominee.</summary>
+    /// <summary>
+    /// Whether a younger job that needs fewer permits has started ahead of the <see cref="Nominee"/>. Permits are reserved for
+    /// the nominee only after that.
+    /// </summary>
     internal bool IsNomineeOvertaken { get; set; }
 
     internal string Text(long? oldestReadyAt, IEnumerable<(string Limit, long Jobs)> heldBy) =>

@@ -11,7 +11,7 @@ public sealed class ModelRate
     private readonly long _perMs;
     private readonly long _burst;
     private readonly ModelStarts _starts;
-    private Int128 _saved; // in units of 1/perMs of a start
+    private Int128 _saved; // the remaining burst allowance; each job start subtracts perMs
     private long _savedAt;
 
     /// <summary>Creates a rate limit.</summary>

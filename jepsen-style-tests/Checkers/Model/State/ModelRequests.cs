@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Tracks which request numbers were applied: for each origin, the highest number and the exact set within 65,536 below it.
+/// Detects duplicate commands in the log. For each node incarnation that sends requests, it tracks the highest applied request
+/// number and which of the 65,536 numbers below it were applied.
 /// </summary>
 public sealed class ModelRequests
 {
@@ -17,7 +18,10 @@ public sealed class ModelRequests
         && known.Applied.Contains(number)
         && known.Highest - number < Window;
 
-    /// <summary>Marks a number as applied. Returns false if it already counts as applied.</summary>
+    /// <summary>
+    /// Marks a request number as applied. Returns false if it was already marked, or is so old that it is outside the window and
+    /// is assumed to be a duplicate.
+    /// </summary>
     public bool TryMark(Incarnation origin, ulong number)
     {
         if (!_origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known))

@@ -24,14 +24,14 @@ public sealed class ModelSchedule
     /// <summary>The occurrences recorded in the log that have not fired yet.</summary>
     public List<long> Times { get; } = [];
 
-    /// <summary>The job from the most recent fire.</summary>
+    /// <summary>The job that the schedule enqueued most recently.</summary>
     public ModelJob? Last { get; set; }
 
     public long? ErrorAt { get; set; }
 
     public ResultCode Error { get; set; }
 
-    /// <summary>The time of the schedule's timer in the model.</summary>
+    /// <summary>The time for which the schedule's timer is set, or null if it is not set.</summary>
     internal long? TimerAt { get; set; }
 
     public override string ToString() =>

@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>The settings of a queue. Null means that a setting is not set.</summary>
 public sealed class ModelSettings
 {
-    /// <summary>The names of the numeric defaults.</summary>
+    /// <summary>The names of the fields in a queue's <c>defaults</c> setting that have numeric values.</summary>
     public static readonly string[] DefaultNames =
     [
         "priority",
@@ -67,7 +67,7 @@ public sealed class ModelSettings
 
     internal static string Text(ModelMap map) => map.IsEmpty ? "" : $" settings {map}";
 
-    /// <summary>Omitted fields take their values from the built-in policy.</summary>
+    /// <summary>Converts a <c>retry</c> setting to a policy. Omitted fields take their values from the built-in policy.</summary>
     private static RetryPolicy Policy(ModelMap map) =>
         ModelBackOff.BuiltIn with
         {

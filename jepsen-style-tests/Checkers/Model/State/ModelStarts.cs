@@ -1,11 +1,12 @@
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// An approximate history of when a queue's jobs started, kept in 64 buckets that are each dated by their last start.
+/// An approximate history of when a queue's jobs started, used to enforce rate limits. It is kept in 64 buckets, each with a
+/// count and the time of its last start.
 /// </summary>
 /// <remarks>
-/// Within the rate's span, each bucket covers a sixteenth of the span. Older buckets are merged, starting with the neighbors
-/// whose distance is smallest relative to their age. <see cref="RateChecker"/>, which knows every start, verifies that no span
+/// Within the rate's period, each bucket covers a sixteenth of the period. Older buckets are merged, starting with the neighbors
+/// whose distance is smallest relative to their age. <see cref="RateChecker"/>, which knows every start, verifies that no period
 /// contains too many starts.
 /// </remarks>
 public sealed class ModelStarts

@@ -140,7 +140,6 @@ internal static class CommandText
         }
     }
 
-    /// <summary>Returns the worker name in a lease command.</summary>
     public static string Worker(ReadOnlySpan<byte> leaseBody)
     {
         Require.Readable(LeaseCommand.TryRead(leaseBody, out LeaseCommand command));

@@ -165,7 +165,10 @@ public static class ViewText
     public static string Dependency(ulong sequence, ShardId shard, JobState? state, bool isOpen, string? result) =>
         $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";
 
-    /// <summary>Replaces each job id by its sequence, because the model does not know slots.</summary>
+    /// <summary>
+    /// Replaces each job id in the text with its sequence number, because ids also contain a storage slot that the reference
+    /// model does not know.
+    /// </summary>
     private static string? WithoutSlots(string? text) =>
         text is null
             ? null
@@ -175,7 +178,6 @@ public static class ViewText
                     .Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word)
             );
 
-    /// <summary>Decodes the names of a job's limits.</summary>
     public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) =>
         limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;
 

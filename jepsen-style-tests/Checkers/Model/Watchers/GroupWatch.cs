@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// P7 for every job, whatever path it took: a job starts only if the number of jobs ahead of it in its group is below the group's
-/// concurrency.
+/// Checks P7 on every lease in a replayed log: a job starts only if the number of jobs ahead of it in its group is below the
+/// group's concurrency.
 /// </summary>
 /// <remarks>
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The check uses only job state that clients
@@ -36,7 +36,8 @@ public static class GroupWatch
     }
 
     /// <summary>
-    /// Returns why the job must not be leased now, or null if it may. <paramref name="group"/> holds the unfinished jobs.
+    /// Returns why leasing the job now would violate its group's order or concurrency, or null if it would not.
+    /// <paramref name="group"/> holds the group's unfinished jobs.
     /// </summary>
     public static string? FindViolation(ModelJob job, IEnumerable<ModelJob> group, long nowMs)
     {

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// P4 for every job, whatever path it took: a key has at most one holder per queue. The holder is derived from the job's
-/// <c>until</c> and its client-visible state, not from the model's own index of keys.
+/// Checks P4 on every job change in a replayed log: a unique key has at most one holder per queue. The holder is derived from the
+/// job's <c>until</c> and its client-visible state, not from the model's own index of keys.
 /// </summary>
 public static class UniqueWatch
 {

@@ -22,8 +22,8 @@ internal sealed class CorruptDiskScan(int shards)
     }
 
     /// <summary>
-    /// Returns whether every state has been read completely. Restarts reads that failed because the node stopped or had no
-    /// capacity for them.
+    /// Returns whether every registered node has read the entire state of all its shards. Starts the missing reads, and restarts
+    /// those that failed because the node stopped or was overloaded.
     /// </summary>
     public bool IsComplete()
     {

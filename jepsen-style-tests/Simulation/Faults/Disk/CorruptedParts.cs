@@ -1,6 +1,5 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>The parts of a node's disk that were corrupted.</summary>
 [Flags]
 internal enum CorruptedParts
 {

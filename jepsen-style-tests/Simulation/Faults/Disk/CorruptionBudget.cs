@@ -14,7 +14,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     private readonly LogIndex[] _committed = new LogIndex[shards];
 
     /// <summary>
-    /// Initially no node counts as intact, because a node that never had the first entry cannot vote in its cluster.
+    /// The nodes that do not count as intact. Initially this is every node, because a node cannot vote until it has received the
+    /// cluster's first entry.
     /// </summary>
     private readonly Dictionary<NodeId, Impairment> _impairments = cluster.Nodes.ToDictionary(
         node => node.Id,
@@ -31,14 +32,17 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// <summary>The number of times that a node lost power with unsynced writes.</summary>
     public int TailsLost { get; private set; }
 
-    /// <summary>Whether a majority of the nodes has been intact at some point.</summary>
+    /// <summary>
+    /// Whether the cluster has finished bootstrapping, meaning that a majority of the nodes has been intact at some point.
+    /// </summary>
     public bool HasBegun { get; private set; }
 
     private int Majority => (cluster.Nodes.Count / 2) + 1;
 
     /// <summary>
-    /// Updates the highest commit indexes. Called before a node stops in any way and before every decision, because an entry that
-    /// any node knew to be committed must survive even if that node is gone.
+    /// Records each shard's highest commit index and marks recovered nodes as intact. Called before a node stops and before
+    /// deciding whether to allow a fault, because an entry that any node knew to be committed must survive even if that node is
+    /// gone.
     /// </summary>
     public void Observe()
     {
@@ -116,15 +120,15 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     }
 
     /// <summary>
-    /// Like <c>Refuses</c>, for corruption of data on the victim's disk. If nodes reply from memory, the log must also be synced:
-    /// no batch marks the newest batches as synced yet, so a corrupt one and everything after it would be mistaken for a torn
-    /// tail.
+    /// Returns null if data on the victim's disk may be corrupted; otherwise the reason why not. In addition to the conditions of
+    /// <c>Refuses</c>, the log must be synced in quorum-memory mode, because recovery would mistake corruption in the unsynced
+    /// part for a torn write.
     /// </summary>
     public string? RefusesCorruption(SimulatedNode victim) => LosesTail(victim) ? "its log is not synced" : Refuses(victim);
 
     /// <summary>
-    /// Returns null if the victim may lose power; otherwise the reason why not. If nodes reply from memory, a power loss destroys
-    /// acknowledged entries. As with corruption, the guarantees cover this only if other nodes have those entries.
+    /// Returns null if the victim may lose power; otherwise the reason why not. In quorum-memory mode, a power loss can destroy
+    /// acknowledged entries, so it is allowed only if a majority of other nodes have them.
     /// </summary>
     public string? RefusesPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Refuses(victim) : null;
 
@@ -171,8 +175,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     }
 
     /// <summary>
-    /// Returns whether the node's log was corrupted more than once since it was last intact. This may have destroyed both a sync
-    /// mark and the data that the mark covers.
+    /// Returns whether the node's log was corrupted more than once since it was last intact. Such corruption may be undetectable,
+    /// because it can destroy both some entries and the later record that says they were synced.
     /// </summary>
     public bool IsLogCorruptedTwice(SimulatedNode node) =>
         _impairments.TryGetValue(node.Id, out Impairment? impairment) && impairment.LogCorruptions > 1;
@@ -185,19 +189,19 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     {
         int times = _impairments.TryGetValue(victim.Id, out Impairment? old) ? old.LogCorruptions : 0;
         _impairments[victim.Id] = new Impairment(victim.Lives, times + (part == CorruptedParts.Log ? 1 : 0));
-        victim.Damaged |= part;
+        victim.CorruptedParts |= part;
     }
 
     /// <summary>Records that a node restarts with an empty disk, which has neither the old corruption nor any data.</summary>
     public void Wiped(SimulatedNode victim)
     {
         _impairments[victim.Id] = new Impairment(victim.Lives, 0);
-        victim.Damaged = CorruptedParts.None;
+        victim.CorruptedParts = CorruptedParts.None;
     }
 
     /// <summary>
-    /// Returns whether corruption remains in a checkpoint page or in one of two redundant copies. The log is excluded because a
-    /// start reads all of it.
+    /// Returns whether corruption that a restart need not detect remains on the disk: in a checkpoint page, or in one copy of the
+    /// hard state or identity. Log corruption does not count, because startup reads the whole log.
     /// </summary>
     private static bool HasLatentCorruption(SimulatedNode node) =>
         (StoredCopies.CorruptionOn(node.Disk) & ~CorruptedParts.Log) != CorruptedParts.None;

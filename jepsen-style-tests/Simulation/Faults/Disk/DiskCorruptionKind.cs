@@ -1,6 +1,5 @@
 namespace RaftQueue.Simulation;
 
-/// <summary>The ways in which data on a disk is corrupted.</summary>
 internal enum DiskCorruptionKind
 {
     /// <summary>One bit is flipped.</summary>

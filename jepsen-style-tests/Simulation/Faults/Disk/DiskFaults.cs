@@ -111,7 +111,7 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Corrupt(FaultEvent fault, SimulatedNode node)
     {
-        // The schedule contains several attempts in a row, because the first often cannot be carried out.
+        // The schedule lists each corruption several times in a row, because attempts are often rejected. Inject it only once.
         bool isDone =
             _lastCorruption.TryGetValue(node.Id, out (FaultKind Kind, long At) last)
             && last.Kind == fault.Kind

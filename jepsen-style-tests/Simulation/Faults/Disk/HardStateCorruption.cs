@@ -3,15 +3,20 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Corruption of one copy of the hard state, which is stored in two slots in each of two files.</summary>
+/// <summary>
+/// Describes the corruption of one copy of a node's hard state (term and vote), which is stored in two slots in each of two
+/// files.
+/// </summary>
 /// <param name="File">The index into <see cref="StoredCopies.HardStates"/>.</param>
 /// <param name="Slot">The slot within the file.</param>
-/// <param name="At">The byte offset of the corruption, or the slot that is copied.</param>
+/// <param name="At">The byte offset of the corruption or, for a misdirected write, the slot of the source file.</param>
 internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int Slot, int At, string Source)
 {
     private const int Bits = 8;
 
-    /// <summary>Whether the corruption is certain to invalidate the copy.</summary>
+    /// <summary>
+    /// Whether this corruption always invalidates the affected copy of the hard state, so that the node detects it.
+    /// </summary>
     public bool IsDetectable => Way is DiskCorruptionKind.Flipped or DiskCorruptionKind.Zeroed;
 
     private string Path => StoredCopies.HardStates[File];
@@ -25,7 +30,7 @@ internal sealed record HardStateCorruption(DiskCorruptionKind Way, int File, int
             return null;
         var way = (DiskCorruptionKind)random.NextBelow(Enum.GetValues<DiskCorruptionKind>().Length);
         int used = copy.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
-        // Usually copy from the other file or the other slot, and sometimes from a file that is not a hard state.
+        // The candidate sources for a misdirected write: usually a hard state file, and sometimes an unrelated file.
         string[] sources =
         [
             StoredCopies.HardStates[1 - file],

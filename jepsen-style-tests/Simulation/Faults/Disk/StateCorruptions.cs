@@ -18,10 +18,12 @@ internal sealed class StateCorruptions
     /// <summary>Whether a bit has flipped in this run.</summary>
     public bool Any { get; private set; }
 
-    /// <summary>Nodes that stopped because a majority had a different state.</summary>
+    /// <summary>The number of nodes that stopped because a majority had a different state.</summary>
     public int Outvoted { get; private set; }
 
-    /// <summary>Nodes that stopped to replay the log because no majority could decide which state was correct.</summary>
+    /// <summary>
+    /// The number of nodes that stopped to replay the log because no majority could decide which state was correct.
+    /// </summary>
     public int Replayed { get; private set; }
 
     /// <summary>Returns whether the node's state was corrupt in any shard when it was last observed.</summary>
@@ -46,8 +48,8 @@ internal sealed class StateCorruptions
     }
 
     /// <summary>
-    /// Observes a node after a step, while its state is consistent. The corruption can spread to a node that copies another's
-    /// state.
+    /// Updates whether the node's state has the flipped bit. Call this after each step, because the bit spreads to any node that
+    /// copies a corrupt state and disappears when the state is rebuilt.
     /// </summary>
     public void Observe(NodeId node, ShardApply apply)
     {

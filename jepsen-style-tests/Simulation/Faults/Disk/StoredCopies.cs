@@ -6,7 +6,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Reads a node's disk directly, without the node. See docs/formats.md for the layout.</summary>
+/// <summary>
+/// Inspects the hard state, identity and log files on a simulated disk without using the server's code. See docs/formats.md for
+/// the layout.
+/// </summary>
 internal static class StoredCopies
 {
     public const int HardStateHeader = 24;
@@ -78,7 +81,9 @@ internal static class StoredCopies
         return copy.AsSpan().ContainsAnyExcept((byte)0) ? copy : null;
     }
 
-    /// <summary>Returns the generation of one copy, or 0 if it is not intact.</summary>
+    /// <summary>
+    /// Returns the generation of the hard state stored in this file and slot, or 0 if it is missing or corrupt.
+    /// </summary>
     public static long GenerationAtSlot(FakeDisk disk, int file, int slot) =>
         HardStateAt(disk, file, slot) is { } copy && IsHardState(copy) ? GenerationOf(copy) : 0;
 

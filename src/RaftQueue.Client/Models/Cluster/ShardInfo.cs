@@ -29,8 +29,8 @@ public sealed record ShardInfo
     public StateTransfer? Transfer { get; init; }
 
     /// <summary>
-    /// Whether the node serves no requests because its state differs from a voter's and no majority is known to agree on one
-    /// state.
+    /// Whether the node has stopped serving requests because its state hash differs from a voter's, and it does not yet know
+    /// which state a majority agrees on.
     /// </summary>
     [JsonPropertyName("inDoubt")]
     public bool IsStateUnconfirmed { get; init; }

@@ -19,7 +19,8 @@ public sealed record LeaseInfo
     public DateTimeOffset ExpiresAt { get; init; }
 
     /// <summary>
-    /// The time remaining on the lease when the server responded. It is safe to count from the time the request was sent.
+    /// The time remaining on the lease when the server responded. Adding it to the time at which the request was sent gives a
+    /// safe estimate of the expiry.
     /// </summary>
     [JsonPropertyName("remainingMs")]
     public TimeSpan? Remaining { get; init; }

@@ -3,7 +3,9 @@ namespace RaftQueue.Client;
 /// <summary>A named limit that has no free permit and holds ready jobs of a queue back.</summary>
 public sealed record HoldingLimit
 {
-    /// <summary>The name as jobs use it, such as <c>customer:42</c>.</summary>
+    /// <summary>
+    /// The name of the limit as it appears in a job's settings, such as <c>customer:42</c>, not the pattern that matches it.
+    /// </summary>
     public required string Limit { get; init; }
 
     /// <summary>

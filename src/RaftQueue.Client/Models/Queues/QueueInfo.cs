@@ -28,7 +28,8 @@ public sealed record QueueInfo
     public TimeSpan? OldestReadyAge { get; init; }
 
     /// <summary>
-    /// Up to ten named limits that hold ready jobs back: those of the queue first, then those with the most jobs.
+    /// Up to ten named limits that are holding ready jobs back. Limits in the queue's own settings come first, followed by those
+    /// that hold back the most jobs.
     /// </summary>
     public IReadOnlyList<HoldingLimit> HeldBy
     {

@@ -20,7 +20,9 @@ public ref struct AwaitCommand
     /// <summary>The subscribing shard.</summary>
     public ShardId Shard { get; private set; }
 
-    /// <summary>Writes the part that follows the envelope.</summary>
+    /// <summary>
+    /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
+    /// </summary>
     public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies)
     {
         writer.WriteArrayHeader(dependencies.Length + 1);

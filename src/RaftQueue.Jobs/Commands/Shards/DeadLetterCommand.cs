@@ -17,7 +17,6 @@ public ref struct DeadLetterCommand
     public ReadOnlySpan<byte> Queue;
     public JobReference Origin;
 
-    /// <summary>The reason why the job died.</summary>
     public JobReason Reason;
 
     /// <summary>
@@ -60,7 +59,9 @@ public ref struct DeadLetterCommand
         writer.WriteBinary(diedIn);
     }
 
-    /// <summary>Reads the first two fields that <see cref="WriteContentStart"/> wrote.</summary>
+    /// <summary>
+    /// Reads the destination queue and the dead job's id from content that <see cref="WriteContentStart"/> wrote.
+    /// </summary>
     internal static void ReadRoute(ReadOnlySpan<byte> content, out ReadOnlySpan<byte> queue, out JobId origin)
     {
         var reader = new MessagePackReader(content);

@@ -4,8 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Proposed by the leader to record the result of a <see cref="ShardMessage"/> in the receiving shard: <c>[ slot, sequence,
-/// result ]</c>.
+/// Records in the sending shard that a <see cref="ShardMessage"/> was applied in the receiving shard, and with which result: <c>[
+/// slot, sequence, result ]</c>. The sending shard's leader proposes it.
 /// </summary>
 public ref struct DeliveredCommand
 {

@@ -13,7 +13,7 @@ public ref struct DependencyChangedCommand
 
     public CommandEnvelope Envelope;
 
-    /// <summary>The number under which this shard subscribed.</summary>
+    /// <summary>The subscription number that this shard chose in its <see cref="AwaitCommand"/>.</summary>
     public ulong Number;
 
     /// <summary>The report's version, which is greater than that of every earlier report for this subscription.</summary>
@@ -26,7 +26,9 @@ public ref struct DependencyChangedCommand
     /// <summary>The job's result as JSON text, or empty if it has none.</summary>
     public ReadOnlySpan<byte> Result;
 
-    /// <summary>Writes the part that follows the envelope.</summary>
+    /// <summary>
+    /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
+    /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {
         writer.WriteArrayHeader(ContentFieldCount);

@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Enqueues the follow-ups of a job in another shard: <c>[ envelope, [ followUp, … ] ]</c>. See <see cref="FollowUp"/>.
+/// Enqueues follow-up jobs in this shard on behalf of a job that finished in another shard: <c>[ envelope, [ followUp, … ] ]</c>.
+/// See <see cref="FollowUp"/>.
 /// </summary>
 public ref struct FollowUpsCommand
 {

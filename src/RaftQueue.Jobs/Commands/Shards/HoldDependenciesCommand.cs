@@ -3,10 +3,10 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Announces that a job which is about to be enqueued in another shard depends on jobs of this one:
-/// <c>[ envelope, dependencies ]</c>, see <see cref="DependencyList"/>. The shard keeps their outcomes for
-/// <see cref="JobLimits.DependencyHoldMs"/>, so that the <see cref="AwaitCommand"/> finds them whatever their retention is.
-/// The result is an array of the positions of the jobs that do not exist.
+/// Announces that another shard is about to enqueue a job that depends on jobs in this shard: <c>[ envelope, dependencies ]</c>
+/// (see <see cref="DependencyList"/>). This shard retains their outcomes for <see cref="JobLimits.DependencyHoldMs"/>, so that
+/// the later <see cref="AwaitCommand"/> finds them even if their retention has ended. The result is an array with the positions
+/// of the jobs that do not exist.
 /// </summary>
 public ref struct HoldDependenciesCommand
 {

@@ -4,9 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// A message about permits of a limit with <c>scope: cluster</c>:
-/// <c>[ envelope, [ name, shard, lent|nil, requested, started, unused, released ] ]</c>.
-/// The limit's home shard sends <see cref="Lent"/>; the other shards send the remaining counts, each an increment.
+/// A message between shards about the permits of a limit with <c>scope: cluster</c>: <c>[ envelope, [ name, shard, lent|nil,
+/// requested, started, unused, released ] ]</c>. One shard, the limit's home shard, owns the permits and lends them to the others
+/// with <see cref="Lent"/>. The other shards send the remaining fields, each as the change since their last message.
 /// </summary>
 public ref struct LimitPermitCommand
 {
@@ -20,23 +20,26 @@ public ref struct LimitPermitCommand
     public ShardId From;
 
     /// <summary>
-    /// Permits that the receiver may use; 0 means that its request has to wait. Null in a message to the home shard.
+    /// The number of permits that the home shard lends to the receiver, or 0 if the receiver's request must wait. Null in a
+    /// message to the home shard.
     /// </summary>
     public long? Lent;
 
-    /// <summary>Further permits that the sender needs.</summary>
+    /// <summary>The number of additional permits that the sender needs.</summary>
     public long Requested;
 
-    /// <summary>Permits with which jobs have started.</summary>
+    /// <summary>The number of borrowed permits that the sender has used to start jobs.</summary>
     public long Started;
 
-    /// <summary>Returned permits with which no job started.</summary>
+    /// <summary>The number of borrowed permits that the sender returns without having used them.</summary>
     public long Unused;
 
-    /// <summary>Returned permits of leases that have ended.</summary>
+    /// <summary>The number of borrowed permits that the sender returns because their jobs' leases have ended.</summary>
     public long Released;
 
-    /// <summary>Writes the part after the envelope.</summary>
+    /// <summary>
+    /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
+    /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {
         writer.WriteArrayHeader(ContentFieldCount);

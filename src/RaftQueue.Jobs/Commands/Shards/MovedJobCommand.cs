@@ -15,14 +15,17 @@ public ref struct MovedJobCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
 
-    /// <summary>The original job.</summary>
+    /// <summary>The job in the source queue that this job replaces.</summary>
     public JobReference Origin;
     public JobSpec Job;
 
-    /// <summary>The idempotency key of the moved job that must arrive before this one; empty for none.</summary>
+    /// <summary>
+    /// The idempotency key of the moved job that must arrive before this one, so that their order is preserved. Empty if there is
+    /// none.
+    /// </summary>
     public ReadOnlySpan<byte> PredecessorKey;
 
-    /// <summary>Writes the part that follows the envelope.</summary>
+    /// <summary>Writes the destination queue, the origin and the job, without the envelope and the predecessor key.</summary>
     public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> queue, in JobReference origin, in JobSpec job)
     {
         writer.WriteArrayHeader(ContentFieldCount);
@@ -45,7 +48,6 @@ public ref struct MovedJobCommand
         return isRead;
     }
 
-    /// <summary>Reads what <see cref="WriteContent"/> wrote.</summary>
     internal static bool TryReadContent(scoped ref MessagePackReader reader, scoped ref MovedJobCommand command) =>
         reader.TryReadArray(ContentFieldCount)
         && reader.TryReadQueueName(out command.Queue)

@@ -2,10 +2,13 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>The body of <see cref="CommandType.PauseDelivery"/>: <c>[ envelope, holder, durationMs ]</c>.</summary>
+/// <summary>
+/// Pauses the delivery of a shard's messages to other shards, so that a backup can capture all shards consistently: <c>[
+/// envelope, holder, durationMs ]</c>. See <see cref="CommandType.PauseDelivery"/>.
+/// </summary>
 /// <param name="Holder">Identifies the backup.</param>
 /// <param name="DurationMs">
-/// Length of the pause from the entry's time, at most <see cref="MaxDurationMs"/>; 0 ends the pause.
+/// The length of the pause from the entry's timestamp, at most <see cref="MaxDurationMs"/>, or 0 to end the pause.
 /// </param>
 public readonly record struct PauseDeliveryCommand(ulong Holder, long DurationMs)
 {

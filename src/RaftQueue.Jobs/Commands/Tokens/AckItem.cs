@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One token of an ack: <c>[ slot, sequence, fence, result|nil, followUps|nil ]</c>; the result is JSON text.</summary>
+/// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ]</c>.</summary>
 public ref struct AckItem : ITokenItem<AckItem>
 {
     private const int FieldCount = LeaseReference.FieldCount + 2;

@@ -3,11 +3,14 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Identifies a lease in a command by the job's slot and sequence, and the fence. The shard is implied by the log.
+/// Identifies a lease in a command by the job's slot and sequence number and the lease's fencing token. The shard is omitted,
+/// because it is the one whose log holds the command.
 /// </summary>
 public readonly record struct LeaseReference(long Slot, ulong Sequence, ulong Fence)
 {
-    /// <summary>The number of values that it occupies at the start of an item's array.</summary>
+    /// <summary>
+    /// The number of array elements that a lease reference occupies at the start of each item of a token command.
+    /// </summary>
     internal const int FieldCount = 3;
 
     public static LeaseReference Of(in LeaseToken token) => new(token.Job.Slot, token.Job.Sequence, token.Fence);

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One token of a nack: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
+/// <summary>One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
 public ref struct NackItem : ITokenItem<NackItem>
 {
     private const int FieldCount = LeaseReference.FieldCount + 4;

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// One token of a reschedule: <c>[ slot, sequence, fence, delayMs|nil, runAtMs|nil, payloadKind|nil, payload|nil,
+/// One lease in a reschedule command: <c>[ slot, sequence, fence, delayMs|nil, runAtMs|nil, payloadKind|nil, payload|nil,
 /// contentType|nil, priority|nil, followUps|nil ]</c>.
 /// </summary>
 public ref struct RescheduleItem : ITokenItem<RescheduleItem>

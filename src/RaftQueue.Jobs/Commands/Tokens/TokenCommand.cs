@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>The common layout of all commands on lease tokens: <c>[ envelope, [ item, … ] ]</c>.</summary>
+/// <summary>
+/// The common layout of the ack, nack, extend, release and reschedule commands, with one item per lease: <c>[ envelope, [ item, …
+/// ] ]</c>.
+/// </summary>
 public ref struct TokenCommand
 {
     private const int FieldCount = 2;

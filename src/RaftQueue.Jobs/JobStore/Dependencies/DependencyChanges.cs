@@ -16,7 +16,9 @@ internal sealed class DependencyChanges(
     JobCommands commands
 ) : JobStorePart(state)
 {
-    /// <summary>Notifies one dependent. The timer stays until all have been notified.</summary>
+    /// <summary>
+    /// Notifies the next dependent of a dependency's status change. The timer remains until all dependents have been notified.
+    /// </summary>
     public void NotifyNext(in TreeEntry timer)
     {
         if (!_state.Dependencies.TryTakeNext(timer, out long recordSlot, out DependencyLink link))
@@ -43,8 +45,9 @@ internal sealed class DependencyChanges(
             return;
         }
 
-        // The status may have advanced to Succeeded before the dependent saw Pending. A retry that is refused, because the unique
-        // key is taken or another dependency is lost, leaves the job as it is.
+        // Retry a job that ended with its dependency if that dependency was retried. The dependency may already have succeeded
+        // before this job saw it as Pending. A retry that is rejected, because the unique key is taken or another dependency is
+        // lost, leaves the job unchanged.
         bool wasRetried =
             previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
         if (wasRetried && job.EndedByDependency)

@@ -29,7 +29,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Writes <c>[ total, [ row, … ] ]</c>. A page ends early instead of omitting a result, and has at least one row.
+    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>. A page ends early instead of omitting a large
+    /// result, but its first row is always included.
     /// </summary>
     public void WritePage(in MessagePackWriter writer, in JobRecord job, int first, int maxRows)
     {
@@ -49,7 +50,10 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
             WriteRow(writer, job, stored.RunsAfterFailure, _dependencies[stored[first + i]], isOmitted: false);
     }
 
-    /// <summary>Writes the first jobs of this shard that still follow this job, each as <c>[ sequence, slot ]</c>.</summary>
+    /// <summary>
+    /// Writes up to <see cref="MaxShownDependents"/> jobs of this shard that depend on this job, each as <c>[ sequence, slot
+    /// ]</c>.
+    /// </summary>
     public void WriteDependents(in MessagePackWriter writer, in JobRecord job)
     {
         var links = new List<DependencyLink>();
@@ -69,7 +73,9 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         }
     }
 
-    /// <summary>Returns an upper bound for the bytes of results that a lease of this job carries.</summary>
+    /// <summary>
+    /// Returns an upper bound on the size of the dependency results that are delivered with a lease of this job.
+    /// </summary>
     public long ResultBytes(in JobRecord job)
     {
         if (_dependencies.IsEmpty)
@@ -119,7 +125,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         if (record.HasSucceeded)
             return JobState.Succeeded;
 
-        // A dependent that is neither blocked nor finished runs after failures, and shows the failure that released it.
+        // A dependent that is neither blocked nor finished may have been released by a failure (onDependencyFailure: run). It
+        // keeps showing that failure even if the dependency has since been retried.
         bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
         if (record.Status != DependencyStatus.Pending || isReleased)
             return record.WasCancelled ? JobState.Cancelled : JobState.Dead;

@@ -16,7 +16,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     /// <summary>Finds the first dependency that belongs to this shard and does not exist. Other shards are not checked.</summary>
     /// <param name="dependsOn">See <see cref="DependencyList"/>.</param>
     /// <param name="earlierJobs">How many jobs precede the dependent in its command.</param>
-    /// <param name="missing">The dependency.</param>
+    /// <param name="missing">The missing dependency, if the result is true.</param>
     public bool IsAnyMissing(ReadOnlySpan<byte> dependsOn, int earlierJobs, out Dependency missing)
     {
         missing = default;
@@ -46,8 +46,9 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Reduces <paramref name="ids"/> to the dependencies that an existing job does not have yet. Returns false if the job cannot
-    /// take them: it has been attempted, has the other failure policy, would have too many, or could become part of a cycle.
+    /// Reduces <paramref name="ids"/> to the dependencies that an existing job does not have yet. Returns false if they cannot be
+    /// added: the job has been attempted, has a different <c>onDependencyFailure</c> policy, would have too many dependencies, or
+    /// could become part of a cycle.
     /// </summary>
     public bool CanAdd(in JobRecord job, List<JobId> ids, bool runsAfterFailure)
     {
@@ -104,8 +105,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Updates whether one dependency of a job is met. Returns the state in which the job ends if it is blocked, or null if the
-    /// dependency has not failed or the job runs after failures.
+    /// Updates whether one dependency of a job is met. If the dependency has failed, returns the state in which the job must end
+    /// if it is still blocked. Returns null if the dependency has not failed or the job has <c>onDependencyFailure: run</c>.
     /// </summary>
     public JobState? Track(in DependencyLink link, long slot, out UnmetDependency previous)
     {
@@ -119,13 +120,17 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         if (unmet is UnmetDependency.None or UnmetDependency.Pending)
             return null;
 
-        // A job that was retried after the cancellation dies when the cancelled dependency is gone. If the dependency is gone
-        // before the job has seen the cancellation, the job is cancelled as it would have been with a longer retention.
+        // The job is cancelled along with a cancelled dependency, even if that dependency was removed before the job was
+        // notified. The exception is a job that had already seen the cancellation and was retried: it dies when the dependency is
+        // removed.
         bool isCancelled = record.WasCancelled && (unmet == UnmetDependency.Failed || previous != UnmetDependency.Failed);
         return isCancelled ? JobState.Cancelled : JobState.Dead;
     }
 
-    /// <summary>Treats a job of this shard as having dependents, and keeps its outcome, for this long.</summary>
+    /// <summary>
+    /// Retains the outcome of a job of this shard for <paramref name="durationMs"/>, as if it had dependents, because a job that
+    /// depends on it is about to be enqueued.
+    /// </summary>
     public void Hold(in JobId id, long durationMs) => _dependencies.Hold(FindOrAdd(id), _entry.Now + durationMs);
 
     public ResultCode ApplyHold(ReadOnlySpan<byte> body)
@@ -153,7 +158,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Another shard subscribes to jobs of this one. A job whose outcome is no longer known is reported as lost.
+    /// Subscribes another shard to the status of jobs in this shard. A job whose outcome is no longer known is reported as lost.
     /// </summary>
     public ResultCode ApplyAwait(ReadOnlySpan<byte> body)
     {
@@ -167,7 +172,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
             if (record.IsFinal)
-                _dependencies.Hold(slot, _entry.Now); // frees the record afterwards if it is new
+                // A hold that expires immediately frees the record if it was only just created.
+                _dependencies.Hold(slot, _entry.Now);
             else
                 _dependencies.AddShard(slot, link);
             if (record.Status != DependencyStatus.Pending)
@@ -192,7 +198,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         new DependencyChangedCommand
         {
             Number = link.Dependent,
-            Version = _state.Root.LastSequence, // grows with every message
+            Version = _state.Root.LastSequence, // Increases with every message, so the receiver can ignore stale reports.
             Status = record.Status,
             WasCancelled = record.WasCancelled,
             Result = _dependencies.ReadResult(record),

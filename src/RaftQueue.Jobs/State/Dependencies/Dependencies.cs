@@ -6,12 +6,15 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// The <see cref="DependencyRecord"/>s of a shard and the <see cref="DependencyLink"/>s to their dependents. A change of status
-/// sets a timer that notifies one link at a time, so that a large fan-out is spread over several log entries. Links stay until
-/// the status is final: a dependent that has ended still follows its other dependencies.
+/// sets a timer that notifies one dependent at a time, so that a large fan-out is spread over several log entries. Links remain
+/// until the status is final, even if the dependent has ended, because it may be retried.
 /// </summary>
 internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
-    /// <summary>Set in the value of the timer that ends a hold. No slot is that large.</summary>
+    /// <summary>
+    /// A flag in a timer's value which indicates that the timer ends a <see cref="Hold"/> instead of notifying dependents. No
+    /// slot is large enough to have this bit set.
+    /// </summary>
     private const long HoldBit = 1L << 47;
 
     private readonly OrderedTree _index = new(pages, PageNumber.Root, header); // (sequence or number, indexing, slot)
@@ -30,13 +33,18 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
 
     public DependencyRecord this[long slot] => _records.Read<DependencyRecord>(slot);
 
-    /// <summary>Trees use the lower 48 bits of a sequence: two that are 2^48 apart are never in use at the same time.</summary>
+    /// <summary>
+    /// Returns the tree key for a job sequence, which is its lower 48 bits. Two sequences that are 2^48 apart are never in use at
+    /// the same time.
+    /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
 
     /// <summary>Whether any job, of this shard or another, depends on this job or is about to.</summary>
     public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);
 
-    /// <summary>Finds the record that new dependents of a job of this shard share. The job itself may be gone.</summary>
+    /// <summary>
+    /// Finds the record to which new dependents of a job in this shard are linked. The job itself may have been removed.
+    /// </summary>
     public bool TryFindCurrent(ulong sequence, out long slot) => TryFind(sequence, DependencyIndexing.Current, out slot);
 
     /// <summary>Adds a record without references; the caller adds the first one.</summary>
@@ -88,7 +96,10 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         Change(slot, DependencyStatus.Lost, record is { Status: DependencyStatus.Failed, WasCancelled: true }, default, now);
     }
 
-    /// <summary>Applies a report of another shard, unless its record is gone or has a newer one.</summary>
+    /// <summary>
+    /// Applies a status report from the shard that owns a dependency. The report is ignored if the record is gone, already has a
+    /// final status or has received a newer report.
+    /// </summary>
     public void Report(
         ulong number,
         ulong version,
@@ -108,7 +119,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         Change(slot, status, wasCancelled, result, now);
     }
 
-    /// <summary>Subscribes a job of this shard, which keeps the record until <see cref="RemoveDependent"/>.</summary>
+    /// <summary>
+    /// Subscribes a job of this shard to a dependency. The record is retained until <see cref="RemoveDependent"/> is called.
+    /// </summary>
     public void AddDependent(long slot, in DependencyLink link)
     {
         Retain(slot);
@@ -123,14 +136,19 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         Release(slot);
     }
 
-    /// <summary>Subscribes another shard until the status, which is not final yet, becomes final.</summary>
+    /// <summary>
+    /// Subscribes another shard to a dependency whose status is not final yet. The subscription ends when the status becomes
+    /// final.
+    /// </summary>
     public void AddShard(long slot, in DependencyLink link)
     {
         if (_links.Insert(link.Entry))
             Retain(slot);
     }
 
-    /// <summary>Keeps the record until a time, for a dependent that has yet to subscribe.</summary>
+    /// <summary>
+    /// Retains the record until <paramref name="untilMs"/>, because a job that depends on it is about to be enqueued.
+    /// </summary>
     public void Hold(long slot, long untilMs)
     {
         DependencyRecord record = this[slot];
@@ -161,7 +179,10 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
             Hold(slot, untilMs);
     }
 
-    /// <summary>Fires a timer. Returns the next link to notify, or false if the timer is done and has been removed.</summary>
+    /// <summary>
+    /// Handles a due dependency timer and gets the next link to notify. Returns false, and removes the timer, if all links have
+    /// been notified or the timer ends a hold.
+    /// </summary>
     public bool TryTakeNext(in TreeEntry timer, out long slot, out DependencyLink link)
     {
         slot = timer.Value & ~HoldBit;
@@ -170,7 +191,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         if (slot == timer.Value && TryNextLink(slot, ref link))
         {
             record.LastNotified = link.Entry;
-            // the timer still holds its own reference
+            // This cannot release the last reference, because the timer still holds one.
             if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote)
                 record.References--;
             _records.Write(slot, record);

@@ -1,6 +1,6 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>Under which key a <see cref="DependencyRecord"/> is found. The numbers are stored in pages.</summary>
+/// <summary>The key under which a <see cref="DependencyRecord"/> is indexed. The numeric values are persisted.</summary>
 internal enum DependencyIndexing : byte
 {
     /// <summary>By its own number: the job belongs to another shard, or did not exist when the record was created.</summary>

@@ -7,7 +7,9 @@ namespace RaftQueue.Jobs.State;
 /// <param name="Entry">(slot of the record, dependent and flags, the dependent's slot or the other shard).</param>
 internal readonly record struct DependencyLink(TreeEntry Entry)
 {
-    /// <summary>Sorts the links of other shards after those of jobs.</summary>
+    /// <summary>
+    /// Marks a subscription by another shard. As a high bit, it sorts those after the subscriptions of this shard's jobs.
+    /// </summary>
     private const long RemoteBit = 1L << 55;
 
     public bool IsRemote => (Entry.Sequence & RemoteBit) != 0;

@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct DependencyRecord
 {
-    /// <summary>Unique within the shard; taken from the sequence of job ids.</summary>
+    /// <summary>The record's id, which is unique within the shard because it is taken from the job sequence.</summary>
     public ulong Number;
     private ulong _jobSequence;
     private UInt48 _jobSlot;
@@ -29,7 +29,8 @@ internal struct DependencyRecord
     public UInt48 HeldUntil;
 
     /// <summary>
-    /// One for each dependent in this shard, each link of another shard, and each timer. The record is freed at 0.
+    /// The reference count: one for each dependent in this shard, each subscription by another shard, and each timer. The record
+    /// is freed when it reaches 0.
     /// </summary>
     public uint References;
     public DependencyStatus Status;

@@ -22,7 +22,7 @@ internal sealed class UnmetDependencies(OrderedTree tree)
         return (UnmetDependency)(first.Sequence >> ReasonShift);
     }
 
-    /// <summary>Records the reason for one dependency of a job, and returns the previous reason.</summary>
+    /// <summary>Records why one dependency of a job is unmet, or that it is met, and returns the previous value.</summary>
     public UnmetDependency Set(ulong dependent, long record, ulong recordNumber, UnmetDependency reason)
     {
         UnmetDependency previous = UnmetDependency.Pending;

@@ -24,7 +24,7 @@ internal enum JobFlags : ushort
     /// <summary>The job was scheduled by a failed attempt and is in the retry tree.</summary>
     Retrying = 1 << 7,
 
-    /// <summary>The job has been leased in this run.</summary>
+    /// <summary>The job has been leased since it was enqueued, rescheduled or explicitly retried.</summary>
     Started = 1 << 8,
 
     /// <summary>

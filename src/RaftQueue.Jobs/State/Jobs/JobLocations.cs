@@ -25,7 +25,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, LocationSize);
 
-    // the entry's time is the slot, and its value is the location
+    // Location updates that have not been flushed yet. Each entry's Time is the slot, and its Value is the location.
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
     // A direct-mapped cache of recent lookups, indexed by the slot's low bits. A job is looked up several times before it waits

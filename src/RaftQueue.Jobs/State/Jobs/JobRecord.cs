@@ -26,14 +26,14 @@ internal struct JobRecord
 
     public ulong Sequence;
 
-    /// <summary>The page number of the job's queue.</summary>
+    /// <summary>The page number of the job's queue, which serves as the queue's id.</summary>
     public uint Queue;
     public JobState State;
     private byte _priority;
     public JobFlags Flags;
     public uint Version;
 
-    /// <summary>The number of attempts started in this run.</summary>
+    /// <summary>The number of attempts since the job was enqueued, rescheduled or explicitly retried.</summary>
     public uint Attempt;
     public uint MaxAttempts;
     public uint Runs;
@@ -60,10 +60,13 @@ internal struct JobRecord
     /// <summary>The optional fields that few jobs have (see <see cref="RareFields"/>).</summary>
     public BlobRef Rare;
 
-    /// <summary>The data that is created by the first lease or when the job finishes (see <see cref="RunData"/>).</summary>
+    /// <summary>
+    /// The job's attempt history, progress and result (see <see cref="RunData"/>). None until the job is first leased or
+    /// finishes.
+    /// </summary>
     public BlobRef Run;
 
-    /// <summary>The fence of the last lease, or 0 before the first.</summary>
+    /// <summary>The fencing token of the last lease, or 0 if the job was never leased.</summary>
     public ulong Fence;
 
     /// <summary>Whether the job is blocked on its dependencies. Such a job has not been leased in this run.</summary>
@@ -91,8 +94,8 @@ internal struct JobRecord
     }
 
     /// <summary>
-    /// The retention time of a job that has an undelivered message for another shard. The leader finds the message through the
-    /// job's timer.
+    /// The value of <see cref="Time"/> for a dead job whose dead letter has not reached another shard yet. It keeps the job from
+    /// expiring until then.
     /// </summary>
     public const long UntilDelivered = Timers.Never;
 
@@ -103,7 +106,8 @@ internal struct JobRecord
     }
 
     /// <summary>
-    /// Whether the last lease pulled the job ahead while it held no group slot, in which case a release gives the slot back.
+    /// Whether the job acquired its group slot only because it was leased before its due time. Releasing the job then frees the
+    /// slot.
     /// </summary>
     public bool BorrowsGroupSlot
     {

@@ -35,7 +35,6 @@ internal sealed class JobTable : IDisposable
         _filteredRun = new RunData(blobs);
     }
 
-    /// <summary>Shrinks buffers that have grown for long fields.</summary>
     public void TrimBuffers()
     {
         _rare.Trim();
@@ -62,8 +61,8 @@ internal sealed class JobTable : IDisposable
     public long Allocate(int district) => _locations.Allocate(Blobs.Write(EmptyRecord, district));
 
     /// <summary>
-    /// Evaluates the filter conditions that need data outside the job record. Does not disturb <see cref="Rare"/> or
-    /// <see cref="Run"/>.
+    /// Evaluates the filter conditions that need data outside the job record. It uses separate buffers, so earlier results of
+    /// <see cref="Rare"/> and the contents of <see cref="Run"/> stay valid.
     /// </summary>
     public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
     {
@@ -75,7 +74,6 @@ internal sealed class JobTable : IDisposable
         return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
     }
 
-    /// <summary>Frees the record and all its blobs.</summary>
     public void Free(long slot, in JobRecord job)
     {
         FreeBlob(job.Payload);
@@ -86,8 +84,8 @@ internal sealed class JobTable : IDisposable
     }
 
     /// <summary>
-    /// Moves a job and its blobs to a district, unless it is already there. The caller must save the job. For
-    /// <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
+    /// Moves a job and its blobs to the pages of a district (see <see cref="DueTimeClustering"/>), unless it is already there.
+    /// The caller must save the job. For <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
     /// </summary>
     public void Move(long slot, ref JobRecord job, int district, bool isLarge)
     {
@@ -132,12 +130,14 @@ internal sealed class JobTable : IDisposable
     public long HighWater => _locations.HighWater;
 
     /// <summary>
-    /// Returns the next slot that holds a record, including ghosts, or 0 if there is none up to <paramref name="through"/>.
+    /// Returns the next slot that holds a record, even one that only holds a unique key (<c>JobFlags.Ghost</c>), or 0 if there is
+    /// none up to <paramref name="through"/>.
     /// </summary>
     public long Next(long after, long through) => _locations.NextAfter(after, through);
 
     /// <summary>
-    /// Loads a job by an untrusted slot and sequence. Returns false if the slot does not hold that job. Ghosts are found.
+    /// Loads a job by an untrusted slot and sequence. Returns false if the slot does not hold that job. Also loads records that
+    /// remain only to hold a unique key (<c>JobFlags.Ghost</c>).
     /// </summary>
     public bool TryLoad(long slot, ulong sequence, out JobRecord job)
     {
@@ -164,7 +164,7 @@ internal sealed class JobTable : IDisposable
         MemoryMarshal.Write(handle.Bytes, in job);
     }
 
-    /// <summary>Returns the job's rare fields. The spans are valid until the next call.</summary>
+    /// <summary>Returns the job's optional fields. The spans are valid until the next call.</summary>
     public RareFields Rare(in JobRecord job) => ReadRare(job, _rare);
 
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)

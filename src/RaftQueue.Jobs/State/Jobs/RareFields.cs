@@ -42,10 +42,10 @@ internal ref struct RareFields
     public ReadOnlySpan<byte> DiedIn;
     public ReadOnlySpan<byte> Group;
 
-    /// <summary>See <see cref="StoredDependencies"/>.</summary>
+    /// <summary>The job's dependencies, in the encoding of <see cref="StoredDependencies"/>.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
-    /// <summary>See <see cref="Commands.LimitNames"/>.</summary>
+    /// <summary>The job's named limits, in the encoding of <see cref="Commands.LimitNames"/>.</summary>
     public ReadOnlySpan<byte> Limits;
 
     public readonly void Write(in MessagePackWriter writer)

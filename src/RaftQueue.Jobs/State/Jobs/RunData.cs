@@ -14,7 +14,7 @@ namespace RaftQueue.Jobs.State;
 internal sealed class RunData(BlobStore blobs)
 {
     private const int HeaderBytes = 1 + (5 * VarInt.MaxBytes);
-    private const byte HasLeaseKey = 1 << 7; // shares a byte with the attempt count
+    private const byte HasLeaseKey = 1 << 7; // A flag in the byte that holds the attempt count.
     private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
     private const ulong SameWorker = 0;
     private const int InitialBytes = 1024;
@@ -118,7 +118,6 @@ internal sealed class RunData(BlobStore blobs)
         _progress = default;
     }
 
-    /// <summary>Ends the running attempt.</summary>
     public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now)
     {
         Invariant.That(AttemptCount > 0, "an attempt has started before it ends");
@@ -131,7 +130,7 @@ internal sealed class RunData(BlobStore blobs)
         LeaseKey = 0;
     }
 
-    /// <summary>Reopens the last attempt after it has ended.</summary>
+    /// <summary>Marks the last attempt as running again, because its expired lease has been restored.</summary>
     public void Resume()
     {
         Invariant.That(AttemptCount > 0, "an attempt has started before it is resumed");

@@ -18,7 +18,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     private readonly SortedList<byte[], Setting> _byName = new(
         Comparer<byte[]>.Create((one, other) => one.AsSpan().SequenceCompareTo(other))
     );
-    private readonly List<int> _prefixLengths = []; // of the wildcard names, longest first
+    private readonly List<int> _prefixLengths = []; // The distinct prefix lengths of the wildcard names, longest first.
 
     public int Count => _byName.Count;
 

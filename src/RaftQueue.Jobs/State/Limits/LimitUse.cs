@@ -12,7 +12,9 @@ internal struct LimitUse
 {
     public BlobRef Name;
 
-    /// <summary>Leased jobs of this shard that need the limit, whether or not the name has a setting.</summary>
+    /// <summary>
+    /// The number of leased jobs in this shard that need the limit. They are counted even if the limit is not configured.
+    /// </summary>
     public long Running;
 
     /// <summary>The token bucket's debt at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
@@ -22,30 +24,41 @@ internal struct LimitUse
     /// <summary>The <see cref="StartHistory"/> of the limit's jobs. It exists only if a rate was set.</summary>
     public BlobRef Starts;
 
-    /// <summary>Home shard: permits that other shards hold.</summary>
+    /// <summary>On the limit's home shard, the number of permits that are lent to other shards.</summary>
     public long Lent;
 
     /// <summary>
-    /// Home shard: lent permits that may still start a job. They count against the rate until they are reported.
+    /// On the limit's home shard, the number of lent permits whose use has not been reported yet. They count against the rate,
+    /// because each may still start a job.
     /// </summary>
     public long Unreported;
 
-    /// <summary>Other shards: permits held, and when the last one arrived.</summary>
+    /// <summary>
+    /// On a borrowing shard, the number of permits received from the limit's home shard and not yet returned.
+    /// <see cref="BorrowedAt"/> is when the last one arrived.
+    /// </summary>
     public long Borrowed;
     public long BorrowedAt;
 
     /// <summary>
-    /// Other shards: borrowed permits that no job has used. Never exceeds the borrowed permits minus the running jobs.
+    /// On a borrowing shard, the number of borrowed permits that no job has used. It never exceeds <see cref="Borrowed"/> minus
+    /// <see cref="Running"/>.
     /// </summary>
     public long Spare;
 
-    /// <summary>Other shards: permits used since the last report to the home shard.</summary>
+    /// <summary>On a borrowing shard, the number of permits used since the last report to the limit's home shard.</summary>
     public long Started;
 
-    /// <summary>Other shards: the number of spare permits that the next report should aim for.</summary>
+    /// <summary>
+    /// On a borrowing shard, the desired number of unused permits. The next report to the limit's home shard requests any
+    /// shortfall.
+    /// </summary>
     public long Wanted;
 
-    /// <summary>Other shards: permits requested and not yet received, and the time of the request or its last response.</summary>
+    /// <summary>
+    /// On a borrowing shard, the number of permits requested and not yet received. <see cref="RequestedAt"/> is the time of the
+    /// request or of its last response.
+    /// </summary>
     public long Requested;
     public long RequestedAt;
 
@@ -57,12 +70,15 @@ internal struct LimitUse
 
     public PermitClaim Claim;
 
-    /// <summary>Other shards: the home shard has not yet responded to the request, not even with zero permits.</summary>
+    /// <summary>
+    /// On a borrowing shard, whether the limit's home shard has yet to respond to the request for permits. A grant of zero
+    /// permits counts as a response.
+    /// </summary>
     public bool AwaitsResponse;
 
     /// <summary>
-    /// Other shards: a lease request found the shard without permits. Those that arrive after the first response are kept for the
-    /// next request.
+    /// On a borrowing shard, whether a lease request found no permits. Permits that arrive too late for that request are then
+    /// kept longer, for the worker's next request.
     /// </summary>
     public bool AwaitsWorker;
 }

@@ -6,21 +6,22 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Limits with <c>scope: cluster</c>. The shard that the name hashes to is the home shard and lends permits to the others. A lent
-/// permit counts against the concurrency until it is returned, and against the rate until one span after its use is reported, so
-/// neither is exceeded however late a message is. Messages carry increments, so their order does not matter.
-/// <para>
-/// Shards whose jobs need the same limits acquire them in the order of their names. A reserved permit is still lent while the job
-/// lacks an earlier one from another shard, which prevents deadlock. A permit of the job's first limit is kept longer than the
-/// others, so two shards that each hold a part do not swap their permits forever.
-/// </para>
+/// Implements limits with <c>scope: cluster</c>. The shard that a limit's name hashes to is its home shard, which lends permits
+/// to the others. A lent permit counts against the concurrency until it is returned, and against the rate until one interval
+/// after its use is reported, so neither is exceeded however late a message is. Messages carry increments, so their order does
+/// not matter. <para>To prevent deadlock, jobs that need several limits acquire them in the order of their names: a permit that
+/// is reserved for a job can still be lent to another shard while that job lacks a permit of an earlier limit. A permit of the
+/// job's first limit is kept longer than the others, so that two shards that each hold some of the permits do not swap them
+/// forever.</para>
 /// </summary>
 internal sealed partial class LimitUses
 {
-    private const long FirstShard = 1L << 40; // greater than any page number
+    // Added to a shard id in the index of waiters, to distinguish it from a queue's page number, which is always smaller.
+    private const long FirstShard = 1L << 40;
 
     /// <summary>
-    /// Spare permits are returned after this time. A lease request waits no longer for the home shard's response.
+    /// How long a shard keeps unused borrowed permits. It is also the maximum time that a lease request waits for the home shard
+    /// to respond.
     /// </summary>
     private const long UnusedMs = 1_000;
 
@@ -60,13 +61,18 @@ internal sealed partial class LimitUses
         ScheduleCheck(limit, slot, now);
     }
 
-    /// <summary>Whether permits were requested just now, and the home shard has not responded yet.</summary>
+    /// <summary>
+    /// Returns whether this shard requested permits less than <see cref="UnusedMs"/> ago and the limit's home shard has not
+    /// responded yet.
+    /// </summary>
     public bool AwaitsResponse(long limit, long now) =>
         TryFind(limit, out long slot)
         && _slab.Read<LimitUse>(slot) is { AwaitsResponse: true } use
         && now < use.RequestedAt + UnusedMs;
 
-    /// <summary>Applies a message from another shard.</summary>
+    /// <summary>
+    /// Applies a message from another shard: either a loan of permits, or a borrower's usage report and request.
+    /// </summary>
     public void Receive(scoped in LimitPermitCommand message, long now)
     {
         long limit = state.NumberOf(message.Name);
@@ -96,7 +102,8 @@ internal sealed partial class LimitUses
 
     private void ApplyReport(long limit, long slot, scoped in LimitPermitCommand report, long now)
     {
-        // A report can arrive twice if the cluster was down for longer than duplicate messages are detected.
+        // The counts are clamped, because a report can be applied twice if the cluster was down for longer than duplicates are
+        // remembered.
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Lent = Math.Max(0, use.Lent - report.Unused - report.Released);
         use.Unreported = Math.Max(0, use.Unreported - report.Unused - report.Started);
@@ -123,7 +130,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Responds to a request that is not in the index. The part that exceeds the free permits waits for its turn.
+    /// Lends up to <paramref name="free"/> permits to another shard and queues the rest of its request. The request must not be
+    /// queued already.
     /// </summary>
     private void Lend(long slot, ReadOnlySpan<byte> name, in TreeEntry request, long free, long now)
     {
@@ -140,7 +148,10 @@ internal sealed partial class LimitUses
         ScheduleCheck(request.Time, slot, now);
     }
 
-    /// <summary>Reports all pending changes, if there are any, to the home shard in one message.</summary>
+    /// <summary>
+    /// Sends the limit's home shard one message with the permits that this shard has used, is returning and is requesting. Sends
+    /// nothing if there are none.
+    /// </summary>
     private void ReportToHome(ref LimitUse use, ReadOnlySpan<byte> name, bool holdsJobs, long now)
     {
         var report = new LimitPermitCommand
@@ -187,7 +198,9 @@ internal sealed partial class LimitUses
             (use.BorrowedAt, use.AwaitsWorker) = (now, false);
     }
 
-    /// <summary>Whether the claiming job needs other cluster-wide limits, all of which sort after this one.</summary>
+    /// <summary>
+    /// Returns whether this limit is the first, by name, of several cluster-wide limits that the claiming job needs.
+    /// </summary>
     private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
     {
         bool hasLater = false;
@@ -204,7 +217,10 @@ internal sealed partial class LimitUses
         return hasLater;
     }
 
-    /// <summary>Whether the claiming job waits for another shard's permit of a limit that sorts before this one.</summary>
+    /// <summary>
+    /// Returns whether the claiming job still needs a permit from another shard for a limit whose name sorts before
+    /// <paramref name="name"/>.
+    /// </summary>
     private bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
     {
         for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )

@@ -33,7 +33,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         state.Limits.For(name) is { } allowed ? FreeSlots(Read(name, now, sequence), allowed, name) : long.MaxValue;
 
     /// <summary>
-    /// Whether users see the limit as full. A permit of another shard that no worker has needed yet is not a shortage.
+    /// Returns whether the API should report the limit as holding jobs back. Having no borrowed permits does not count if this
+    /// shard has not requested any yet.
     /// </summary>
     public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
@@ -46,8 +47,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Whether the rate has no permit within this time. Only the home shard knows all starts of a cluster-wide limit, so the
-    /// other shards also assume so if the span is longer and their request has been pending for this time.
+    /// Returns whether the rate limit will have no free permit within <paramref name="durationMs"/>. Only the home shard of a
+    /// cluster-wide limit knows all job starts. Another shard therefore also returns true if the rate's interval exceeds that
+    /// duration and its request for permits has been pending for that long.
     /// </summary>
     public bool IsRateExhaustedFor(ReadOnlySpan<byte> name, long durationMs, long now)
     {
@@ -101,7 +103,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Registers the queue as waiting for the limit, because it has no open wait list that would pick up a freed permit.
+    /// Registers the queue as waiting for the limit, so that the limit's timer wakes the queue when a permit becomes free.
     /// </summary>
     public void Hold(ReadOnlySpan<byte> name, PageNumber queue, long now, bool isWholeQueue = false)
     {
@@ -122,7 +124,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             SetTimerOrFree(limit, slot, now);
     }
 
-    /// <summary>The claim on the limit; the default value if there is none or it has lapsed.</summary>
+    /// <summary>
+    /// Returns the claim that a job which needs several permits has on this limit, or the default value if there is none or it
+    /// has lapsed.
+    /// </summary>
     public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now, sequence: 0).Claim;
 
     public void SetClaim(ReadOnlySpan<byte> name, PermitClaim claim, long now)
@@ -158,7 +163,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Handles the limit's timer. The timer is set again while there is more to do; the record stays while a job needs it.
+    /// Handles the limit's timer: reports to the home shard if necessary, and offers a free permit to the next waiting queue or
+    /// shard. Sets the timer again if there is more to do.
     /// </summary>
     public Offer OnTimer(in TreeEntry timer, long now)
     {
@@ -204,7 +210,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return offer with { Queue = new PageNumber((uint)waiting.Sequence), IsWholeQueue = waiting.Value == 1 };
     }
 
-    /// <summary>Returns the record as seen by one job, which ignores a claim that has lapsed or is the job's own.</summary>
+    /// <summary>
+    /// Returns the limit's usage as seen by the job with this sequence. A claim is omitted if it has lapsed or belongs to that
+    /// job.
+    /// </summary>
     private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
     {
         if (!TryFind(state.NumberOf(name), out long slot))
@@ -283,7 +292,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 })
             return;
 
-        // Starts within the rate's last interval still count.
+        // Keep the record until the last job start has left the rate's interval, because it counts against the rate until then.
         long until = rate is not null && !use.Starts.IsNone ? FewerFrom(use, 1, rate.PerMs) : 0;
         if (until > now)
             ScheduleCheck(limit, slot, until);
@@ -345,7 +354,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (use.Starts.IsNone)
             use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
-        // Lent permits already lose a round trip per interval, so cluster-wide limits use finer buckets, which lose less.
+        // Cluster-wide limits already lose a round trip of throughput per interval, so they use a finer history, which loses less
+        // to rounding.
         int groups = allowed.IsClusterWide ? 2 * StartHistory.BucketsPerSpan : StartHistory.BucketsPerSpan;
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }

@@ -13,14 +13,19 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     // The key's sequence is twice the job's, plus one for a selected job. The value is the job's slot.
     private readonly LsmTree _tree = new(pages, headerPage, 0);
 
-    /// <summary>False if the job has no entry.</summary>
+    /// <summary>Finds the entry for a job. Returns false if there is none.</summary>
     public bool TryFind(ulong sequence, out Entry entry) =>
         TryNext(new TreeEntry(0, (long)sequence << 1, 0), out entry) && entry.Sequence == sequence;
 
-    /// <summary>The entry of the oldest job after <paramref name="sequence"/>; 0 for the first. False if there is none.</summary>
+    /// <summary>
+    /// Finds the entry of the oldest job after <paramref name="sequence"/>, which is 0 to start at the first. Returns false if
+    /// there is none.
+    /// </summary>
     public bool TryNext(ulong sequence, out Entry entry) => TryNext(new TreeEntry(0, (long)(sequence + 1) << 1, 0), out entry);
 
-    /// <summary>The job must have no entry. For <paramref name="isLarge"/> see <see cref="LsmTree.Insert"/>.</summary>
+    /// <summary>
+    /// Adds an entry for a job that does not have one yet. For <paramref name="isLarge"/>, see <see cref="LsmTree.Insert"/>.
+    /// </summary>
     public void Add(in Entry entry, bool isLarge) => _tree.Insert(KeyOf(entry), isLarge);
 
     public void Remove(in Entry entry) => Invariant.That(_tree.Remove(KeyOf(entry)), "only an existing entry is removed");

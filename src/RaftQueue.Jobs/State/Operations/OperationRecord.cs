@@ -18,8 +18,8 @@ internal struct OperationRecord
     public long Skipped;
 
     /// <summary>
-    /// The number of the last message of a move to another shard, otherwise 0. Moved jobs arrive in order, so all have arrived
-    /// once this message is confirmed.
+    /// For a move to another shard, the number of the last message sent; otherwise 0. Moved jobs arrive in order, so all have
+    /// arrived once this message is confirmed.
     /// </summary>
     public ulong LastMessage;
 
@@ -37,16 +37,19 @@ internal struct OperationRecord
     /// <summary>When the finished operation's record is removed, or 0 while it is running.</summary>
     public UInt48 RetainUntil;
 
-    /// <summary>The target queue of a move or nil, followed by an encoded <see cref="JobFilter"/>. Freed at the end.</summary>
+    /// <summary>
+    /// The target queue of a move (nil for other actions), followed by an encoded <see cref="JobFilter"/>. Freed when the
+    /// operation ends.
+    /// </summary>
     public BlobRef Arguments;
 
-    /// <summary>The page that holds the header of the <see cref="JobSelection"/>. Freed at the end.</summary>
+    /// <summary>The page that holds the header of the <see cref="JobSelection"/>. Freed when the operation ends.</summary>
     public uint SelectionPage;
 
     /// <summary>The directory slot of the queue that is being scanned; 0 before the first.</summary>
     public UInt48 ScannedQueue;
 
-    /// <summary>The part of that queue that is being scanned.</summary>
+    /// <summary>The tree or list of <see cref="ScannedQueue"/> that is being scanned.</summary>
     public OperationStage Stage;
 
     /// <summary>
@@ -61,14 +64,18 @@ internal struct OperationRecord
     /// <summary>When scanning a list, the slot of the next job to examine, or 0 at the end.</summary>
     public UInt48 Cursor;
 
-    /// <summary>How many jobs have entered a state in the operation's queues since its last turn.</summary>
+    /// <summary>
+    /// How many jobs in the operation's queues have been added or changed state since the scan last ran. Each may have landed
+    /// ahead of the scan and added to its work.
+    /// </summary>
     public int Arrivals;
 
     /// <summary>When scanning a tree, the position just after the last job examined.</summary>
     public readonly TreeEntry Position => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
     /// <summary>
-    /// Whether the operation ends unfinished jobs, so that none of its jobs may be leased or changed before it acts.
+    /// Whether the operation cancels or deletes unfinished jobs. Such an operation must process a matching job before anything
+    /// else can lease or change it.
     /// </summary>
     public readonly bool ClaimsJobs => Action == BulkAction.Cancel || Type is CommandType.Purge or CommandType.DeleteQueue;
 

@@ -17,7 +17,7 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class Operations
 {
-    // These fields follow the slab's header.
+    // The offsets of the first running operation's slot and of the last operation number, which follow the slab's header.
     private const int FirstField = RecordSlab.HeaderSize;
     private const int NumberField = FirstField + sizeof(long);
 
@@ -58,7 +58,9 @@ internal sealed class Operations
     /// <summary>Whether no further operation can be accepted, because too many are running or retained.</summary>
     public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;
 
-    /// <summary>Skips operation numbers that may have been issued elsewhere.</summary>
+    /// <summary>
+    /// Skips operation numbers after a restore, because the original cluster may have issued them since the backup.
+    /// </summary>
     public void SkipNumbers(ulong count)
     {
         _number += count;
@@ -87,7 +89,7 @@ internal sealed class Operations
         return operation.Number == id.Number;
     }
 
-    /// <summary>Whether a purge, redrive or bulk change that is not done names the queue.</summary>
+    /// <summary>Returns whether an unfinished purge, redrive or bulk change targets this specific queue.</summary>
     public bool AnyFor(PageNumber queue)
     {
         foreach (RunningOperation operation in _running)
@@ -108,7 +110,10 @@ internal sealed class Operations
         return next;
     }
 
-    /// <summary>Must be called before a job leaves its state or changes in any field that a filter can name.</summary>
+    /// <summary>
+    /// Records, for each operation that is still scanning, whether the job matches its filter now. Must be called before a job
+    /// leaves its state or changes in any field that a filter can test.
+    /// </summary>
     public void BeforeChange(long slot, in JobRecord job)
     {
         foreach (RunningOperation operation in _running)
@@ -143,7 +148,6 @@ internal sealed class Operations
         }
     }
 
-    /// <summary>Whether the job in its present state matches the operation's filter.</summary>
     public bool Matches(RunningOperation operation, in JobRecord job)
     {
         JobFilter filter = operation.ReadFilter();
@@ -209,7 +213,6 @@ internal sealed class Operations
         _slab.Free(slot);
     }
 
-    /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
         if (!_dirty && !AnyRunning)

@@ -11,7 +11,9 @@ internal sealed class RunningOperation
 
     public OperationRecord Record;
 
-    /// <summary><paramref name="arguments"/> is the content of <see cref="OperationRecord.Arguments"/>.</summary>
+    /// <summary>
+    /// Creates the in-memory copy. <paramref name="arguments"/> is the content of <see cref="OperationRecord.Arguments"/>.
+    /// </summary>
     public RunningOperation(PageStore pages, long slot, in OperationRecord record, ReadOnlySpan<byte> arguments)
     {
         var reader = new MessagePackReader(arguments);
@@ -40,7 +42,6 @@ internal sealed class RunningOperation
         return filter;
     }
 
-    /// <summary>Counts a job that the operation has processed.</summary>
     public void Count(bool isChanged)
     {
         Record.Matched++;

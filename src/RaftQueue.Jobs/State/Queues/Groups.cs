@@ -16,7 +16,9 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
     private readonly OrderedTree _holders = new(pages, queue, headerOffset); // (group, the job's sequence)
-    private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize); // (group, turn)
+
+    // (group, the job's arrival number in the wait list)
+    private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
     public bool HasCapacity(long group, int concurrency) =>

@@ -9,7 +9,7 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    // (limit, field and upper half of the value, lower half). A value of zero has no entry.
+    // Per-limit values, as (limit, field and upper half of the value, lower half of the value). A value of zero has no entry.
     private readonly OrderedTree _values = new(pages, queue, headerOffset);
 
     // (0, complement of the number of ready jobs, limit), so the limit with the most jobs is first.
@@ -28,7 +28,10 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
 
     public void AddLeased(long limit, long jobs) => Add(limit, Field.Leased, jobs);
 
-    /// <summary>The name is stored in <paramref name="blobs"/> for as long as the limit has ready jobs.</summary>
+    /// <summary>
+    /// Adjusts the number of ready jobs that need a limit. The limit's name is stored in <paramref name="blobs"/> for as long as
+    /// that number is positive.
+    /// </summary>
     public void AddReady(long limit, ReadOnlySpan<byte> name, long jobs, BlobStore blobs)
     {
         long after = Add(limit, Field.Ready, jobs);

@@ -18,7 +18,7 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     private const int NumbersField = CountsField + LimitCounts.HeaderSize;
     private const int NumbersSize = 4 * sizeof(long);
 
-    // The partitions of the tree that is sorted in delivery order.
+    // The partitions of _ordered, each of which is sorted in delivery order.
     private const long AllJobs = 0;
     private const long AllHeads = 1;
     private const long HeadsWithSeveralLimits = 2;
@@ -31,13 +31,16 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     // (limit, order, slot) for the head of each held wait list
     private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
 
-    // (partition, order, slot)
+    // (partition, order, slot) for all jobs, all wait list heads, and the heads that need several limits
     private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize));
     private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
 
     public LimitCounts Counts { get; } = new(pages, queue, headerOffset + CountsField);
 
-    /// <summary>The limit of the queue's <c>defaults.limits</c> that holds the whole queue; 0 for none.</summary>
+    /// <summary>
+    /// The number of the exhausted limit in the queue's <c>defaults.limits</c> that holds back all of its jobs, or 0 if there is
+    /// none.
+    /// </summary>
     public long QueueHeldBy
     {
         get => _numbers.GetInt64(0);
@@ -51,7 +54,7 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
         set => _numbers.SetInt64(8, value);
     }
 
-    /// <summary>When a lease request last nominated a job, Unix ms.</summary>
+    /// <summary>When a lease request last chose or renewed the <see cref="Nominee"/>, in Unix ms.</summary>
     public long NominatedAt
     {
         get => _numbers.GetInt64(16);
@@ -59,7 +62,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     }
 
     /// <summary>
-    /// A job that needs fewer permits has overtaken the <see cref="Nominee"/>. This outlasts the nominee's claims.
+    /// Whether a job that needs fewer permits has overtaken the <see cref="Nominee"/>, so that permits are reserved for it. The
+    /// flag stays set even if the nominee's claims lapse.
     /// </summary>
     public bool IsOvertaken
     {
@@ -109,7 +113,7 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public bool TryFirstFrom(long order, out TreeEntry job) =>
         _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Time == AllJobs;
 
-    /// <summary>Returns the numbers of the limits that hold wait lists.</summary>
+    /// <summary>Returns the numeric ids of the exhausted limits that are holding back at least one wait list.</summary>
     public IEnumerable<long> HoldingLimits()
     {
         for (

@@ -16,7 +16,7 @@ internal struct QueueRecord
     public long SucceededTotal;
     public long FailedTotal;
 
-    /// <summary>The ready jobs that were never released by a worker, by priority.</summary>
+    /// <summary>The ready jobs, by priority, except those that a worker has released and those with named limits.</summary>
     public ReadyLists Ready;
 
     /// <summary>Succeeded and cancelled jobs in the order in which they finished.</summary>
@@ -34,7 +34,6 @@ internal struct QueueRecord
     /// <summary>Whether a timer is set to evict the jobs that exceed <c>keepFinished</c>.</summary>
     public bool Trimming;
 
-    /// <summary>Whether leasing is paused.</summary>
     public bool Paused;
 
     /// <summary>The debt of the queue's <c>rate</c> token bucket at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
@@ -44,7 +43,10 @@ internal struct QueueRecord
     /// <summary>The time of the timer for the next rate permit, or 0 while a permit is available.</summary>
     public long PermitAt;
 
-    /// <summary>The last turn number assigned to a job in a wait list.</summary>
+    /// <summary>
+    /// The last arrival number (turn) given to a job that joined the wait list of a group or limit. It keeps those lists in FIFO
+    /// order.
+    /// </summary>
     public long LastTurn;
 
     /// <summary>

@@ -17,14 +17,14 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private const int RetriesField = ScheduledField + LsmTree.HeaderSize;
     private const int ReturnedField = RetriesField + LsmTree.HeaderSize;
     private const int RecordField = ReturnedField + OrderedTree.HeaderSize;
-    private const int GroupsField = PageStore.PageSize - Groups.HeaderSize; // at the end of the page
+    private const int GroupsField = PageStore.PageSize - Groups.HeaderSize;
     private static readonly int StartsField = GroupsField - Unsafe.SizeOf<StartHistory>();
 
     private static readonly int LimitedField = StartsField - LimitWaitLists.HeaderSize;
 
     private QueueSettings? _settings;
     private Groups? _groups; // created lazily, because few queues have groups
-    private LimitWaitLists? _limited; // also created lazily
+    private LimitWaitLists? _limited; // created lazily, because few queues have named limits
 
     public PageNumber Page { get; } = page;
 
@@ -36,7 +36,6 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Jobs that are waiting for an explicit due time, ordered by that time.</summary>
     public DueTree Scheduled { get; } = new(new LsmTree(pages, page, ScheduledField), page, isRetry: false);
 
-    /// <summary>Jobs that are waiting for a retry.</summary>
     public DueTree Retries { get; } = new(new LsmTree(pages, page, RetriesField), page, isRetry: true);
 
     /// <summary>Ready jobs that were released by a worker.</summary>
@@ -98,7 +97,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>The number of scheduled jobs that are waiting for a retry.</summary>
     public long Retrying => Retries.Entries.Count;
 
-    /// <summary>The number of ready jobs. Jobs with limits are excluded if all their wait lists are held.</summary>
+    /// <summary>
+    /// The number of ready jobs that a lease request may be able to get. Jobs with named limits are excluded if exhausted limits
+    /// hold back all of them.
+    /// </summary>
     public long Deliverable => Count(JobState.Ready) - (Record.ReadyLimited > 0 && !Limited.AnyOpen ? Record.ReadyLimited : 0);
 
     public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled);
@@ -108,7 +110,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     private bool HasJobs => ((ReadOnlySpan<long>)Record.Counts).ContainsAnyExcept(0L);
 
-    /// <summary>Finds the first job after a position in the tree of a stage.</summary>
+    /// <summary>Finds the first job after a position in the tree that <paramref name="stage"/> identifies.</summary>
     public bool TryNext(OperationStage stage, in TreeEntry after, out TreeEntry next) =>
         stage switch
         {
@@ -119,7 +121,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
             _ => Groups.TryNext(after, out next),
         };
 
-    /// <summary>Returns the list of a stage that has no tree.</summary>
+    /// <summary>
+    /// Returns the job list that <paramref name="stage"/> identifies. The stage must not be one that is stored in a tree.
+    /// </summary>
     public ref JobList ListOf(OperationStage stage)
     {
         if (stage == OperationStage.Dead)

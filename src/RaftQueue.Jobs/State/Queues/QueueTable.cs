@@ -37,7 +37,10 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private readonly Queue<(QueueState Queue, int Bytes)> _parsed = new(); // queues whose settings are cached, oldest first
     private long _parsedBytes;
     private long _bytes; // memory used by all queues, excluding their settings
-    private volatile HashSet<byte[]>? _waitingWhenFull; // copy-on-write; null if empty
+
+    // The names of the queues whose enqueues wait when full, or null if there are none. Copy-on-write, because other threads read
+    // it.
+    private volatile HashSet<byte[]>? _waitingWhenFull;
 
     public int Count => _sorted.Count;
 
@@ -147,7 +150,6 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         }
     }
 
-    /// <summary>Writes the changes to the pages.</summary>
     public void Flush()
     {
         foreach (QueueState queue in _dirty)

@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// A histogram of when a queue's jobs started. It is kept even if the queue has no <c>rate</c>, so that a new or changed limit
-/// counts earlier starts. It has a fixed number of buckets, and all starts in a bucket count as if they happened with the last
-/// one. Within the limit's interval a bucket covers a sixteenth of the interval; older buckets are merged into increasingly long
-/// ones.
+/// A histogram of job start times, used to enforce rate limits. A queue keeps it even without a <c>rate</c>, so that a new or
+/// changed limit counts earlier starts. It has a fixed number of buckets, and all starts in a bucket count as if they happened
+/// with the last one. Within the limit's interval a bucket covers a sixteenth of the interval; older buckets are merged into
+/// increasingly long ones.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct StartHistory
@@ -15,8 +15,8 @@ internal struct StartHistory
     private const int MaxBuckets = 64;
 
     /// <summary>
-    /// The number of buckets per interval. A bucket leaves the interval as a whole, so at most one bucket's share of the rate is
-    /// lost.
+    /// The number of buckets per rate interval. The starts in a bucket expire together, so at most one bucket's share of the rate
+    /// goes unused.
     /// </summary>
     public const int BucketsPerSpan = 16;
 

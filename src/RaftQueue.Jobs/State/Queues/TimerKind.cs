@@ -12,7 +12,7 @@ internal enum TimerKind
     Expiry = 2,
 
     /// <summary>
-    /// The first job of a queue's <see cref="DueTree"/>. Value: the queue's page, doubled, plus one for retries.
+    /// The first job of a queue's <see cref="DueTree"/> is due. Value: the queue's page, doubled, plus one for retries.
     /// </summary>
     Due = 3,
 
@@ -31,7 +31,10 @@ internal enum TimerKind
     /// <summary>A finished operation's retention ends. Value: its slot.</summary>
     Operation = 8,
 
-    /// <summary>The status of a dependency has changed, or a hold on it ends. Value: see <see cref="Dependencies"/>.</summary>
+    /// <summary>
+    /// The dependents of a job must be notified of its new status, or the temporary retention of its outcome ends. Value: see
+    /// <see cref="Dependencies"/>.
+    /// </summary>
     Dependents = 9,
 
     /// <summary>

@@ -18,7 +18,7 @@ internal sealed class Timers(OrderedTree tree)
 
     private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
-    // Pending insertions and removals that have not been applied to the tree yet.
+    // Pending changes that have not been applied to the tree yet.
     private readonly List<TreeEntry> _pendingInserts = [];
     private readonly List<TreeEntry> _pendingRemovals = [];
     private long _earliestPendingInsert = long.MaxValue;
@@ -54,7 +54,6 @@ internal sealed class Timers(OrderedTree tree)
             MessageCount--;
     }
 
-    /// <summary>Removes a timer by its tree entry.</summary>
     public void Remove(in TreeEntry entry) => _pendingRemovals.Add(entry);
 
     /// <summary>Applies the pending changes to the tree. Must be called before a log entry ends.</summary>
@@ -154,7 +153,6 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>Copies the earliest due timers and returns their number.</summary>
     public int CopyDue(long now, Span<TreeEntry> into) => Tree.CopyThrough(now, into);
 
-    /// <summary>Returns the kind of a timer's tree entry.</summary>
     public static TimerKind KindOf(in TreeEntry entry) => (TimerKind)(entry.Sequence >> KindShift);
 
     private static TreeEntry Entry(TimerKind kind, long time, ulong sequence, long value)

@@ -3,21 +3,23 @@ namespace RaftQueue.Jobs;
 /// <summary>The status of a job from the point of view of its dependents. The numbers are stored in logs and pages.</summary>
 public enum DependencyStatus : byte
 {
-    /// <summary>The job is unfinished, for the first time or after a retry.</summary>
+    /// <summary>The job has not finished yet, or has been retried after a failure.</summary>
     Pending = 0,
 
     /// <summary>The job is dead or cancelled, and can still be retried.</summary>
     Failed = 1,
 
-    /// <summary>Final: the job was deleted, purged, moved or reached the end of its retention before it succeeded.</summary>
+    /// <summary>
+    /// The job was deleted, purged, moved or expired from retention without having succeeded. This status is final.
+    /// </summary>
     Lost = 2,
 
-    /// <summary>Final: a later retry of the job does not affect the dependents that it has now.</summary>
+    /// <summary>The job succeeded. This status is final for its current dependents, even if the job is retried later.</summary>
     Succeeded = 3,
 
     /// <summary>
-    /// Like <see cref="Succeeded"/>, through a late ack after the job had died. Dependents that died with it stay dead until they
-    /// are retried, because a late ack does not undo the consequences of a death.
+    /// The job had died, but then succeeded through an ack that arrived after its lease expired. Dependents that died with it
+    /// stay dead until they are retried.
     /// </summary>
     SucceededLate = 4,
 }

@@ -1,6 +1,5 @@
 namespace RaftQueue.Jobs;
 
-/// <summary>Helpers for <see cref="JobState"/>.</summary>
 public static class JobStates
 {
     /// <summary>The number of states, which is also the number of counters per queue.</summary>

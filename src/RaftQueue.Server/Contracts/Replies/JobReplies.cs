@@ -97,7 +97,6 @@ public static class JobReplies
         return true;
     }
 
-    /// <summary>Writes the member <c>id</c>.</summary>
     public static void WriteId(ReplyWriter reply, in JobId id)
     {
         Span<byte> text = stackalloc byte[JobId.TextLength];
@@ -148,7 +147,9 @@ public static class JobReplies
 
     private static bool Wants(JobFields? fields, JsonName name) => fields is null || fields.Has(name);
 
-    /// <summary>Writes all members except <c>lease</c>, restricted to <paramref name="fields"/> if that is given.</summary>
+    /// <summary>
+    /// Writes all members of a job except <c>lease</c>, restricted to <paramref name="fields"/> if that is given.
+    /// </summary>
     private static bool TryWriteMembers(
         ReplyWriter reply,
         ShardId shard,
@@ -217,8 +218,9 @@ public static class JobReplies
     }
 
     /// <summary>
-    /// Writes string fields only if they are set, and lists and maps even if they are empty. A header that is shown as a separate
-    /// field is omitted.
+    /// Writes a job's content fields, such as its type, tags and headers. Strings are written only if they are set. Lists and
+    /// maps are written if <paramref name="withLists"/> is true, even if they are empty. <paramref name="hiddenHeader"/> names a
+    /// header to omit because the response shows it as a separate field.
     /// </summary>
     private static bool TryWriteContent(
         ReplyWriter reply,
@@ -259,7 +261,7 @@ public static class JobReplies
             return;
         }
 
-        // a large payload is omitted when a modified job is returned
+        // The state machine omits a large payload from the result of a command that modifies a job.
         if (job.PayloadKind != PayloadKind.None && !job.HasPayload)
             return;
         ReadOnlySpan<byte> json = job.HasPayload ? job.Payload : "null"u8;
@@ -423,7 +425,9 @@ public static class JobReplies
         reply.EndObject();
     }
 
-    /// <summary>Writes a member's name and returns true if the member was requested. The caller then writes the value.</summary>
+    /// <summary>
+    /// If the client requested this member, writes its name and returns true. The caller must then write the value.
+    /// </summary>
     private static bool TryName(ReplyWriter reply, JsonName name, JobFields? fields)
     {
         if (!Wants(fields, name))

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The pre-encoded names and fixed values of a job in responses. A lease response contains about 30 of them for each of up to
-/// 1,000 jobs. Other responses specify their member names inline.
+/// The member names and fixed string values that describe a job in responses. They are pre-encoded because a lease response
+/// contains about 30 of them for each of up to 1,000 jobs.
 /// </summary>
 internal static class JsonNames
 {

@@ -16,12 +16,14 @@ internal static class JsonReply
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>A null value that is written instead of omitted.</summary>
+    /// <summary>
+    /// An explicit JSON null, for members that must appear in the response. A member that is a C# null is omitted.
+    /// </summary>
     public static JsonElement Null { get; } = JsonSerializer.SerializeToElement<object?>(null);
 
     public static byte[] Write(object reply) => JsonSerializer.SerializeToUtf8Bytes(reply, Options);
 
-    /// <summary>Formats a time for a response.</summary>
+    /// <summary>Formats Unix milliseconds as an RFC 3339 time in UTC.</summary>
     public static string Time(long unixMs)
     {
         Span<byte> text = stackalloc byte[Rfc3339.Length];

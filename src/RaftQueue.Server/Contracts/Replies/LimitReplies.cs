@@ -3,10 +3,11 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Writes named limits as responses. Returns false under the same conditions as <see cref="JobReplies"/>.</summary>
+/// <summary>Writes named concurrency and rate limits as responses.</summary>
 internal static class LimitReplies
 {
-    /// <param name="body">A <see cref="LimitView"/> that counts the jobs of all shards.</param>
+    /// <summary>Writes one limit. Returns false if <paramref name="body"/> cannot be decoded.</summary>
+    /// <param name="body">An encoded <see cref="LimitView"/> whose running count is already summed over all shards.</param>
     public static bool TryWrite(ReplyWriter reply, scoped ref MessagePackReader body)
     {
         if (!LimitView.TryRead(ref body, out LimitView view))

@@ -15,7 +15,9 @@ internal static class Outcomes
             "The request may or may not take effect. Retry it with the same Idempotency-Key, or check its effect before retrying."
         );
 
-    /// <summary>Returns the problem for an outcome without a result, or null if the command was applied.</summary>
+    /// <summary>
+    /// Returns the problem for a command that was not applied or whose outcome is unknown, or null if the command was applied.
+    /// </summary>
     public static Problem? Undecided(in CommandOutcome outcome) =>
         outcome.Kind switch
         {
@@ -25,7 +27,8 @@ internal static class Outcomes
         };
 
     /// <summary>
-    /// Returns the problem for an undecided read: no leader confirmed it in time, or this node did not catch up in time.
+    /// Returns the problem for a read that could not be served, because this node has no state, did not catch up in time or found
+    /// no leader to confirm the read.
     /// </summary>
     public static Problem Undecided(in ReadOutcome read) =>
         read.LacksState ? WithoutState
@@ -124,13 +127,16 @@ internal static class Outcomes
             _ => Unknown,
         };
 
-    /// <summary>Returns the problem that applies to all tokens of a request, or null if each token has its own result.</summary>
+    /// <summary>
+    /// Returns the problem for a lease token request in which all tokens failed for the same reason, or null if the response
+    /// should list a result for each token.
+    /// </summary>
     public static Problem? Refused(TokenResults results) =>
         results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
     /// <summary>
-    /// Returns null if a request took effect in all of its shards. If it took effect in only some of them, the outcome is
-    /// reported as unknown.
+    /// Returns the problem for a request that was sent to several shards, or null if it took effect in all of them. If it took
+    /// effect in only some, the problem is <c>outcome_unknown</c>.
     /// </summary>
     public static Problem? Refused(ShardOutcomes outcomes)
     {

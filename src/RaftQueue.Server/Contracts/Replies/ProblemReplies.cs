@@ -1,6 +1,5 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Writes problems as RFC 9457 responses.</summary>
 internal static class ProblemReplies
 {
     public static byte[] Write(Problem problem) =>

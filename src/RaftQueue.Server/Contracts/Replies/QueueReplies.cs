@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Writes queues as responses. Returns false under the same conditions as <see cref="JobReplies"/>.</summary>
+/// <summary>Writes queues as responses. Each method returns false if the state machine's result cannot be decoded.</summary>
 public static class QueueReplies
 {
     /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>
@@ -47,7 +47,10 @@ public static class QueueReplies
         return true;
     }
 
-    /// <summary>Writes the settings map as it was set, converting the jitter back from parts per million.</summary>
+    /// <summary>
+    /// Writes a queue's stored settings in the form in which the client set them, converting <c>jitterPpm</c> (parts per million)
+    /// back to <c>jitter</c>.
+    /// </summary>
     public static bool TryWriteSettings(ReplyWriter reply, ReadOnlySpan<byte> encoded)
     {
         var reader = new MessagePackReader(encoded);
@@ -88,7 +91,8 @@ public static class QueueReplies
         {
             if (!reader.TryReadString(out ReadOnlySpan<byte> name))
                 return false;
-            // A job header may also have this name, but its value is a string.
+            // The integer check distinguishes the retry setting from a default job header named jitterPpm, whose value is a
+            // string.
             if (name.SequenceEqual("jitterPpm"u8) && reader.TryReadInt64(out long millionths))
             {
                 reply.Name("jitter"u8);

@@ -131,14 +131,12 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Value(flag);
     }
 
-    /// <summary>Starts a member whose value is an object.</summary>
     public void BeginObject(ReadOnlySpan<byte> name)
     {
         Name(name);
         BeginObject();
     }
 
-    /// <summary>Starts a member whose value is an array.</summary>
     public void BeginArray(ReadOnlySpan<byte> name)
     {
         Name(name);

@@ -24,7 +24,9 @@ public sealed class RequestErrors
 
     public IReadOnlyList<RequestError> Items => _errors;
 
-    /// <summary>The code of the response: the code shared by all errors, or otherwise <c>invalid_request</c>.</summary>
+    /// <summary>
+    /// The error code for the response: the code that all errors share, or <c>invalid_request</c> if they differ.
+    /// </summary>
     public ProblemCode Code { get; private set; } = ProblemCode.InvalidRequest;
 
     public void Enter(string name) => _path[_depth++] = (name, 0);

@@ -9,7 +9,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// Writes recurring schedules as responses. Returns false under the same conditions as <see cref="JobReplies"/>.
+/// Writes recurring schedules as responses. Writing returns false if the state machine's result cannot be decoded.
 /// </summary>
 internal static class ScheduleReplies
 {

@@ -3,10 +3,14 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Writes the results for lease tokens as a response.</summary>
+/// <summary>
+/// Writes the response to an ack, nack, extend, release or reschedule request, with one result per lease token.
+/// </summary>
 internal static class TokenReplies
 {
-    /// <summary>Writes the <c>results</c> member, grouped by verb.</summary>
+    /// <summary>
+    /// Writes the <c>results</c> array with one entry per token, in the order of the given operations (ack, nack and so on).
+    /// </summary>
     public static void Write(ReplyWriter reply, IEnumerable<(TokensRequest Request, TokenResults Results)> verbs)
     {
         reply.BeginArray("results"u8);

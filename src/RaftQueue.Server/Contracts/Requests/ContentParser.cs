@@ -12,7 +12,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
 
     private static ReadOnlySpan<byte> TraceParentName => "traceparent"u8;
 
-    /// <summary>Resets the parser before the fields of a job.</summary>
+    /// <summary>Resets the parser. Call this before reading each job.</summary>
     public void Begin()
     {
         scratch.Content.Clear();
@@ -20,7 +20,6 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         _hasHeaders = false;
     }
 
-    /// <summary>Reads the reader's current value as the given field.</summary>
     public void Read(scoped ref ValueReader reader, ContentField field)
     {
         if (reader.TryTakeNull())
@@ -133,7 +132,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         bool isRepeated = HasHeader(header, name, count);
         if (reader.TryTakeString(out ReadOnlySpan<byte> value) && !isRepeated && !name.IsEmpty)
         {
-            // Beyond the limit, only the size is counted, so that the buffer stays small for any body.
+            // Once the headers are too large, count their size without storing them, so that the buffer stays small for any body.
             if (scratch.Content.Length - header < 4 * limits.HeaderBytes && value.Length <= limits.HeaderBytes)
             {
                 writer.WriteString(name);

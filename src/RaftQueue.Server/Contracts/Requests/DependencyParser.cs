@@ -18,8 +18,8 @@ public sealed class DependencyParser(
 )
 {
     /// <summary>
-    /// A job id in the command's own shard that is never assigned. The command is rejected for it as for any other nonexistent
-    /// job.
+    /// A placeholder for a dependency in another shard that is known not to exist. It is a job id in the command's own shard that
+    /// is never assigned, so the state machine rejects the command as it would for any missing job.
     /// </summary>
     public static readonly Dependency NoJob = new()
     {
@@ -31,7 +31,7 @@ public sealed class DependencyParser(
     private static readonly Fields Failures = new("die", "run");
 
     private readonly RequestErrors _errors = scratch.Errors;
-    private List<(int Job, Dependency On)>? _all; // most requests have none
+    private List<(int Job, Dependency On)>? _all; // Allocated lazily, because most requests have no dependencies.
     private Dictionary<string, int>? _refs;
     private string? _ref;
     private bool _runsAfterFailure;
@@ -41,7 +41,7 @@ public sealed class DependencyParser(
     /// <summary>The dependencies of all jobs in the request, each with the index of the dependent job.</summary>
     public IReadOnlyList<(int Job, Dependency On)> All => _all ?? [];
 
-    /// <summary>Resets the parser before the members of a job.</summary>
+    /// <summary>Resets the per-job state. Call this before reading each job.</summary>
     public void Begin()
     {
         _first = All.Count;
@@ -49,7 +49,7 @@ public sealed class DependencyParser(
         _runsAfterFailure = false;
     }
 
-    /// <summary>Reads one of the three dependency members.</summary>
+    /// <summary>Reads a job's <c>dependsOn</c>, <c>onDependencyFailure</c> or <c>ref</c> member.</summary>
     public void ReadField(scoped ref ValueReader reader, string name)
     {
         switch (name)

@@ -30,7 +30,8 @@ public sealed class EnqueueRequest(
     );
 
     /// <summary>
-    /// Whether the request is a single job, which is returned in full, rather than a batch, which gets one row per job.
+    /// Whether the body is a single job rather than a batch. The response contains the entire job for a single job, and one short
+    /// row per job for a batch.
     /// </summary>
     public bool IsSingle { get; private set; } = true;
 

@@ -10,7 +10,9 @@ internal sealed class FollowUpParser : IDisposable
     private static readonly Fields Names = new(["queue", .. JobParser.Members]);
 
     private readonly RequestLimits _limits;
-    private readonly RequestScratch _scratch = new(); // the request's scratch may hold the finishing job's payload
+
+    // Separate buffers, because the request's own may hold the finishing job's payload.
+    private readonly RequestScratch _scratch = new();
     private readonly JobParser _jobs;
 
     public FollowUpParser(RequestLimits limits, int shards)
@@ -19,7 +21,7 @@ internal sealed class FollowUpParser : IDisposable
         _jobs = new JobParser(limits, _scratch, default, new DependencyParser(limits, _scratch, shards, hasRefs: false));
     }
 
-    /// <summary>The errors in the most recently read list.</summary>
+    /// <summary>The validation errors found by the last call to <see cref="Read"/>.</summary>
     public RequestErrors Errors => _scratch.Errors;
 
     /// <summary>

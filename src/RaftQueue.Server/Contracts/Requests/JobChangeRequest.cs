@@ -22,7 +22,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
 
     private readonly RequestErrors _errors = scratch.Errors;
 
-    /// <summary>The fields that the request specifies.</summary>
+    /// <summary>The job fields that the request changes.</summary>
     public ChangedFields Changed { get; private set; }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>

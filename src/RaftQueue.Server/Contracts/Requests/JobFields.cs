@@ -9,8 +9,8 @@ namespace RaftQueue.Server.Contracts;
 public sealed class JobFields
 {
     /// <summary>
-    /// The maximum size of <c>payloadPreview</c>. It is slightly less than the prefix that is read, so that the preview can end
-    /// on a character boundary.
+    /// The maximum size of <c>payloadPreview</c>. It is slightly less than the payload prefix that the state machine returns, so
+    /// that the preview can be cut at a UTF-8 character boundary.
     /// </summary>
     internal const int PreviewBytes = JobLimits.PayloadPreviewBytes - 4;
 
@@ -59,8 +59,8 @@ public sealed class JobFields
     private JobFields() { }
 
     /// <summary>
-    /// The job parts that the state machine must return for these fields. A message's attributes may be stored in its payload,
-    /// which a header indicates.
+    /// The job parts that the state machine must return for the selected fields. The payload and the headers are fetched
+    /// together, because a header indicates whether the payload also contains SQS message attributes.
     /// </summary>
     public JobParts Parts =>
         (

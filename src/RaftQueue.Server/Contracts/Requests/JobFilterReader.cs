@@ -8,7 +8,6 @@ namespace RaftQueue.Server.Contracts;
 /// </summary>
 public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch)
 {
-    /// <summary>The names of all criteria.</summary>
     public static readonly IReadOnlyList<string> Names =
     [
         "queue",
@@ -39,7 +38,10 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     public byte[] Queue { get; private set; } = [];
 
-    /// <summary>Whether the jobs must be waiting for a retry after a failed attempt, or null for either.</summary>
+    /// <summary>
+    /// True to select only jobs that are waiting for a retry after a failed attempt, false to exclude them, or null to select
+    /// both.
+    /// </summary>
     public bool? Retrying { get; set; }
 
     /// <summary>
@@ -80,7 +82,10 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         }
     }
 
-    /// <summary>Returns the filter with all criteria. Uses <see cref="RequestScratch.Content"/>.</summary>
+    /// <summary>
+    /// Builds the filter from the criteria added so far. Its tags are stored in <see cref="RequestScratch.Content"/>, so it is
+    /// valid only until that buffer is reused.
+    /// </summary>
     public JobFilter ToFilter() =>
         new()
         {

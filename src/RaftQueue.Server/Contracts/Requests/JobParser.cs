@@ -56,7 +56,7 @@ public sealed class JobParser(
 
     public static Fields Names { get; } = new(Members) { Remark = "application data goes under \"payload\"; " };
 
-    /// <summary>Null if the jobs cannot have dependencies.</summary>
+    /// <summary>The parser for the jobs' dependencies, or null if the request does not allow dependencies.</summary>
     public DependencyParser? Dependencies => dependencies;
 
     /// <summary>Reads the reader's current value as a job. If errors are recorded, the job must not be used.</summary>
@@ -70,7 +70,7 @@ public sealed class JobParser(
         Finish(ref job, members);
     }
 
-    /// <summary>Resets the parser before the members of a job.</summary>
+    /// <summary>Resets the parser. Call this before reading each job.</summary>
     public void Begin()
     {
         _content.Begin();
@@ -79,7 +79,6 @@ public sealed class JobParser(
         scratch.Limits.Clear();
     }
 
-    /// <summary>Reads one member of a job.</summary>
     public void ReadField(scoped ref ValueReader reader, ref JobSpec job, string name)
     {
         switch (name)

@@ -7,7 +7,7 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
 {
     private static readonly Fields Names = new("shard", "to");
 
-    /// <summary>The shard, or null for all shards.</summary>
+    /// <summary>The shard whose leadership is transferred, or null for all shards.</summary>
     public ShardId? Shard { get; private set; }
 
     public NodeId To { get; private set; }

@@ -4,9 +4,8 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of a lease request.</summary>
+/// <summary>The body of <c>POST /v1/leases</c>, which leases jobs and may first finish earlier ones.</summary>
 /// <param name="shards">The number of shards in the cluster.</param>
-/// <param name="key">The request's idempotency key.</param>
 public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, int shards, IdempotencyKey? key)
     : BodyRequest,
         IDisposable
@@ -17,7 +16,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private static readonly Fields FinishNames = new("acks", "nacks", "reschedules");
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly List<byte[]> _queues = [];
-    private List<int>? _weights; // one per queue, or null
+    private List<int>? _weights; // One weight per queue, or null if the queues are unweighted.
     private int _maxJobs = 1;
     private long? _leaseMs;
     private long _pullAheadMs;
@@ -28,7 +27,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     public long WaitMs { get; private set; }
 
     /// <summary>
-    /// The tokens to finish before leasing, in request order, or null if the request has no <c>finish</c> member.
+    /// The acks, nacks and reschedules to apply before leasing, in request order, or null if the request has no <c>finish</c>
+    /// member.
     /// </summary>
     public IReadOnlyList<TokensRequest>? Finish { get; private set; }
 
@@ -48,8 +48,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     }
 
     /// <summary>
-    /// Converts the request to a lease order. The response holds at most <paramref name="maxBytes"/> of jobs, or a single larger
-    /// job.
+    /// Converts the request to the parameters for the lease service. <paramref name="maxBytes"/> limits the total size of the
+    /// leased jobs, except that a single larger job is still returned.
     /// </summary>
     public LeaseParameters ToOrder(int maxBytes, long waitMs) =>
         new()
@@ -178,6 +178,5 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             _queues.Add(queue);
     }
 
-    /// <summary>The error message for an invalid queue name.</summary>
     public const string NameRule = "A queue name must have 1 to 128 ASCII letters, digits, '.', '_', ':' or '-'";
 }

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The body of a PUT of a named limit.</summary>
+/// <summary>The body of <c>PUT /v1/limits/{name}</c>: a concurrency limit, a rate limit or both.</summary>
 public sealed class LimitRequest(RequestErrors errors) : BodyRequest
 {
     private const long MaxJobs = 1_000_000_000;

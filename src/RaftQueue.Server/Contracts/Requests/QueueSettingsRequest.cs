@@ -131,7 +131,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 FieldReading.Integer(ref reader, _errors, name, 1, RateLimit.MaxPermits);
         }
 
-        // A PATCH may omit values that are already set.
+        // Only a PUT needs both values, because a PATCH is merged into the existing rate.
         if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8)))
             _errors.Add(rate, "Must have permits and perMs.");
     }
@@ -218,7 +218,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     private void CopyMember(scoped ref ValueReader reader, MessagePackWriter writer, scoped ReadOnlySpan<byte> name)
     {
-        // A header may also have this name, but its value is a string.
+        // The type check distinguishes the retry setting from a default job header named jitter, whose value is a string.
         bool isJitter = name.SequenceEqual("jitter"u8) && reader.Kind != ValueKind.String;
         writer.WriteString(isJitter ? "jitterPpm"u8 : name);
         if (isJitter && JobParser.ReadJitter(ref reader, _errors, null) is { } millionths)

@@ -4,7 +4,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The limits on a single request. They are checked before a command is created, so they are per-node settings.
+/// The size and count limits for a single request. Each node may configure its own, because they are checked before a command is
+/// replicated.
 /// </summary>
 public sealed record RequestLimits
 {
@@ -16,7 +17,7 @@ public sealed record RequestLimits
     /// </summary>
     public const int MaxDepth = 64;
 
-    /// <summary>The maximum nesting depth including the enclosing request.</summary>
+    /// <summary>The maximum nesting depth of an entire body: a payload plus the request objects that enclose it.</summary>
     public const int MaxBodyDepth = MaxDepth + 16;
 
     /// <summary>The maximum number of errors listed in one response.</summary>
@@ -37,7 +38,9 @@ public sealed record RequestLimits
     [Range(1, 8 << 20)]
     public int ResultBytes { get; init; } = 1 << 20;
 
-    /// <summary>The maximum size of an <c>error</c>. A longer one is truncated rather than rejected.</summary>
+    /// <summary>
+    /// The maximum size of the error message that a client reports for a job. A longer message is truncated rather than rejected.
+    /// </summary>
     [Range(0, JobLimits.MaxErrorBytes)]
     public int ErrorBytes { get; init; } = 4096;
 
@@ -47,7 +50,6 @@ public sealed record RequestLimits
     [Range(1, 10_000)]
     public int BatchJobs { get; init; } = 1000;
 
-    /// <summary>The maximum size of a request body.</summary>
     [Range(1024, 12 << 20)]
     public int BodyBytes { get; init; } = 8 << 20;
 

@@ -12,27 +12,27 @@ public sealed class RequestScratch : IResettable, IDisposable
     /// <summary>Buffers that grew beyond this size are released when the request ends.</summary>
     private const int KeptBytes = 64 * 1024;
 
-    /// <summary>The body as received.</summary>
     public PooledBuffer Body { get; } = new(256);
 
-    /// <summary>The command body.</summary>
+    /// <summary>The encoded command that the parser builds from the request, to be submitted to a shard.</summary>
     public PooledBuffer Command { get; } = new(256);
 
-    /// <summary>Bytes decoded from base64.</summary>
+    /// <summary>A payload decoded from base64, or the encoded settings of a queue.</summary>
     public PooledBuffer Payload { get; } = new(256);
 
-    /// <summary>A job's content, or the tags of a filter.</summary>
+    /// <summary>
+    /// The encoded content fields (such as type, tags and headers) of the job being parsed, or the tags of a filter.
+    /// </summary>
     public PooledBuffer Content { get; } = new(256);
 
-    /// <summary>A job's dependencies.</summary>
+    /// <summary>The encoded dependency list of the job being parsed.</summary>
     public PooledBuffer Dependencies { get; } = new(256);
 
-    /// <summary>A job's named limits.</summary>
+    /// <summary>The encoded names of the limits that apply to the job being parsed.</summary>
     public PooledBuffer Limits { get; } = new(256);
 
     public RequestErrors Errors { get; } = new();
 
-    /// <summary>Clears all buffers for the next request.</summary>
     public bool TryReset()
     {
         Body.Clear(KeptBytes);

@@ -21,7 +21,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     private string? _cron;
     private string? _zone;
 
-    /// <summary>The queue that receives the jobs.</summary>
+    /// <summary>The queue into which the schedule enqueues its jobs.</summary>
     public byte[] Queue { get; private set; } = [];
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>

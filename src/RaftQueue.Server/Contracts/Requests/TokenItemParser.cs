@@ -3,10 +3,12 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Parses one item of a lease token request.</summary>
+/// <summary>Parses one item of an ack, nack, extend, release or reschedule request: a lease token and its options.</summary>
 internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards) : IDisposable
 {
-    /// <summary>The maximum length of any text passed as a token, because the response echoes it.</summary>
+    /// <summary>
+    /// The maximum length of a token string, valid or not. It is limited because the response echoes each token.
+    /// </summary>
     private const int MaxTokenBytes = 256;
 
     private static readonly Dictionary<CommandType, Fields> Names = new()
@@ -34,7 +36,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     private Dictionary<string, Problem>? _refusals;
     private FollowUpParser? _followUps;
 
-    /// <summary>The operations on a lease.</summary>
+    /// <summary>The operations that take a lease token: ack, nack, extend, release and reschedule.</summary>
     public static IReadOnlyCollection<CommandType> Verbs => Names.Keys;
 
     /// <summary>One parsed item. It points into the body and the scratch buffers.</summary>
@@ -71,8 +73,8 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     public void Dispose() => _followUps?.Dispose();
 
     /// <summary>
-    /// Interns a problem. A thousand tokens may be rejected for the same reason, and their problems stay in memory until the
-    /// other tokens have been applied.
+    /// Returns a shared instance for problems with the same message. This saves memory if a thousand tokens are rejected for the
+    /// same reason, because their problems are kept until the other tokens have been applied.
     /// </summary>
     private Problem Intern(Problem refusal)
     {

@@ -25,7 +25,8 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
     private readonly List<TokenItem> _items = [];
 
     /// <summary>
-    /// The operations on leases. The body has a list named <c>acks</c> for <see cref="CommandType.Ack"/>, and so on.
+    /// The operations that take a lease token. The body's list is named after the operation, such as <c>acks</c> for
+    /// <see cref="CommandType.Ack"/>.
     /// </summary>
     public static IReadOnlyCollection<CommandType> Verbs => TokenItemParser.Verbs;
 
@@ -47,7 +48,9 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
             _errors.Add($"{Names[verb]}", "This field is required.");
     }
 
-    /// <summary>Reads only the list of items, which may be embedded in another request.</summary>
+    /// <summary>
+    /// Reads an array of token items without its enclosing object. Also used for the <c>finish</c> member of a lease request.
+    /// </summary>
     public void ReadList(scoped ref ValueReader reader, string name, int min)
     {
         if (!ArrayItems.TryOpen(ref reader, _errors, name, min, limits.Tokens, out ArrayItems items))

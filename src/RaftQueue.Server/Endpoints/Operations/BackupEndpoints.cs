@@ -96,10 +96,10 @@ internal static class BackupEndpoints
     }
 
     /// <summary>
-    /// Requests a checkpoint in each shard and waits for it. A node that was still writing the previous checkpoint skips the
-    /// position, so the request is repeated.
+    /// Requests a checkpoint in each shard and waits until it is written. The request is repeated periodically, because a node
+    /// ignores it while it is still writing the previous checkpoint.
     /// </summary>
-    /// <returns>Null once all checkpoints are written. Their positions are then in the response header.</returns>
+    /// <returns>Null once all checkpoints are written. Their log positions are then in the response header.</returns>
     private static async Task<Problem?> TakeCheckpointsAsync(RequestContext context)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.Http.RequestAborted, context.Server.Stopping);

@@ -80,7 +80,8 @@ internal static class ClusterChangeEndpoints
     {
         ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change)))
             .ConfigureAwait(false);
-        // An earlier removal may have succeeded in only some shards.
+        // Ignore shards in which the node is no longer a member, because an earlier removal may have succeeded in only some
+        // shards.
         bool completesEarlierRemoval = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);
         ClusterChangeResult worst = results
             .Where(result => !completesEarlierRemoval || result != ClusterChangeResult.NotAMember)

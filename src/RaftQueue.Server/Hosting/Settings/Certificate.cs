@@ -7,13 +7,15 @@ using Microsoft.Extensions.Configuration;
 namespace RaftQueue.Server.Hosting;
 
 /// <summary>
-/// The HTTPS certificate is configured in ASP.NET Core's usual place, <c>Kestrel:Certificates:Default</c>, and loaded by Kestrel.
-/// Other Kestrel settings are rejected. <c>Kestrel:Endpoints</c>, for example, would open addresses that have not been validated.
+/// Validates and applies the HTTPS certificate settings, which are in ASP.NET Core's usual place,
+/// <c>Kestrel:Certificates:Default</c>. All other Kestrel settings are rejected, because <c>Kestrel:Endpoints</c>, for example,
+/// would open addresses that bypass this server's checks.
 /// </summary>
 internal static class Certificate
 {
     public const string SectionName = "Kestrel";
 
+    /// <summary>Validates the <c>Kestrel</c> section without loading the certificate.</summary>
     /// <exception cref="SettingsException">
     /// A setting is unknown, or <paramref name="http"/> requires a certificate and none is configured.
     /// </exception>
@@ -50,7 +52,7 @@ internal static class Certificate
         string? file = certificate["Path"];
         try
         {
-            // Without this check, Kestrel would not fail until the node is already running.
+            // Detect a missing private key here, because Kestrel would not fail until the node is already running.
             if (
                 File.Exists(file)
                 && string.IsNullOrEmpty(certificate["KeyPath"])

@@ -8,6 +8,7 @@ namespace RaftQueue.Server.Hosting;
 /// </summary>
 internal static class ConfigurationSources
 {
+    /// <summary>Builds the configuration from all sources.</summary>
     /// <param name="args"><c>--config FILE</c> and settings. Any other argument is rejected.</param>
     /// <exception cref="SettingsException">The file cannot be read, or an argument is invalid.</exception>
     public static IConfiguration Build(IReadOnlyList<string> args)
@@ -73,7 +74,7 @@ internal static class ConfigurationSources
             when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
             string reason = exception.GetBaseException().Message.ReplaceLineEndings(" ");
-            // The message starts with the offending text, which may be an unquoted secret token.
+            // Remove the quoted text at the start of the parser's message, because it may be a secret.
             if (reason.StartsWith('\''))
                 reason = $"The value{reason[(reason.IndexOf("' ", 1, StringComparison.Ordinal) + 1)..]}";
             throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {reason}", exception);

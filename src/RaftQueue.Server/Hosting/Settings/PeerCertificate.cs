@@ -15,6 +15,7 @@ public sealed class PeerCertificate
     private string[] _contents = [];
     private volatile PeerTls _tls;
 
+    /// <summary>Loads and validates the certificate files.</summary>
     /// <exception cref="SettingsException">A file cannot be used, or other nodes would not trust the certificate.</exception>
     internal PeerCertificate(SettingsSection settings)
     {
@@ -33,7 +34,7 @@ public sealed class PeerCertificate
             (name, settings.Text(name, $"a PEM file {what}", path => path.Length > 0));
     }
 
-    /// <summary>The most recent valid contents of the files.</summary>
+    /// <summary>The TLS credentials from the last version of the files that loaded successfully.</summary>
     public PeerTls Tls => _tls;
 
     /// <summary>Reloads the files if any of them has changed. Returns false if none has.</summary>

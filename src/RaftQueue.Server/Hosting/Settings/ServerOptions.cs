@@ -24,21 +24,24 @@ public sealed record ServerOptions
     /// <summary>The Faktory listen address, or null if Faktory is disabled. It uses TLS if HTTP does.</summary>
     public HttpAddress? Faktory { get; init; }
 
-    /// <summary>Derived from <see cref="AdminToken"/>. Null if Faktory clients need no password.</summary>
+    /// <summary>
+    /// The password that Faktory clients must present, derived from <see cref="AdminToken"/>, or null if they need none.
+    /// </summary>
     public FaktoryPassword? FaktoryPassword { get; init; }
 
     /// <summary>The peer listen address, as <c>host:port</c>.</summary>
     public required string Peer { get; init; }
 
-    /// <summary>Null if traffic between nodes is unencrypted.</summary>
+    /// <summary>The certificate for TLS between nodes, or null if that traffic is unencrypted.</summary>
     public PeerCertificate? PeerTls { get; init; }
 
     /// <summary>
-    /// If this and <see cref="PeerTls"/> are both null, any client that can reach <see cref="Peer"/> can claim to be a node.
+    /// The shared secret with which nodes authenticate each other. If this and <see cref="PeerTls"/> are both null, any client
+    /// that can reach <see cref="Peer"/> can claim to be a node.
     /// </summary>
     public ClusterSecret? ClusterSecret { get; init; }
 
-    /// <summary>Null if no token is required.</summary>
+    /// <summary>The token that clients must present, or null if no authentication is required.</summary>
     public AdminToken? AdminToken { get; init; }
 
     /// <summary>Whether clients on other machines may connect without a token.</summary>
@@ -69,7 +72,7 @@ public sealed record ServerOptions
     /// <summary>Whether a write is acknowledged once a majority has received it, before it is on their disks.</summary>
     public bool QuorumMemory { get; init; }
 
-    /// <summary>The memory for state pages. Pages that do not fit stay on disk.</summary>
+    /// <summary>The memory available for caching the pages of the job state. Pages that do not fit stay on disk.</summary>
     [Range(16, 1 << 24)]
     public int MemoryBudgetMiB { get; init; } = 1024;
 
@@ -81,7 +84,7 @@ public sealed record ServerOptions
     [Range(0, 600_000)]
     public int LeaderWaitMs { get; init; } = 3000;
 
-    /// <summary>How long a write may stay undecided before it fails with 504.</summary>
+    /// <summary>How long a request waits for its write to be committed before it fails with 504 (outcome unknown).</summary>
     [Range(100, 600_000)]
     public int RequestTimeoutMs { get; init; } = 10_000;
 
@@ -91,7 +94,7 @@ public sealed record ServerOptions
     [Range(1, 65_536)]
     public int MaxPendingMiB { get; init; } = 24;
 
-    /// <summary>How long a stop waits for requests in flight.</summary>
+    /// <summary>How long a graceful shutdown waits for requests in flight.</summary>
     [Range(0, 600_000)]
     public int DrainMs { get; init; } = 5000;
 
@@ -99,8 +102,9 @@ public sealed record ServerOptions
 
     public RequestLimits Limits { get; init; } = new();
 
-    // The leader writes the following settings to the log if they differ from the replicated ones. The idempotency window also
-    // deduplicates messages between shards, so it must outlast an election and a backup's delivery pause.
+    // The following settings are cluster-wide: the leader replicates its own values if they differ from those in the replicated
+    // state. IdempotencyWindowMs has a minimum because it also deduplicates messages between shards, which an election or a
+    // backup may delay.
     [Range(Jobs.JobLimits.MinIdempotencyMs, RequestLimits.MaxDurationMs)]
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 

@@ -13,7 +13,6 @@ namespace RaftQueue.Server.Hosting;
 /// <summary>Turns configuration into validated <see cref="ServerOptions"/>.</summary>
 internal static class SettingsReader
 {
-    /// <summary>The name of the configuration section that is read.</summary>
     public const string SectionName = "RaftQueue";
 
     private const string MembersRule = "a list of { Id, Peer, Http }";
@@ -22,8 +21,8 @@ internal static class SettingsReader
     private const string NameRule = "1 to 128 characters from A-Z, a-z, 0-9 and . _ : -";
     private static readonly string[] TopLevel = [SectionName, "Logging", Certificate.SectionName];
 
-    /// <param name="configuration">The configuration, which must contain the section.</param>
-    /// <param name="listens">False if no address will be bound, which skips the access control checks.</param>
+    /// <summary>Reads and validates the <c>RaftQueue</c> section.</summary>
+    /// <param name="listens">False if no address will be bound, as in a restore, which skips the access control checks.</param>
     /// <exception cref="SettingsException">A setting is invalid, missing or unknown.</exception>
     public static ServerOptions Read(IConfiguration configuration, bool listens = true)
     {
@@ -133,7 +132,7 @@ internal static class SettingsReader
         return Networks(settings.Text("TrustedProxies", Rule, text => Networks(text) is not null, defaultValue: ""))!;
     }
 
-    /// <summary>Returns null if any entry is invalid.</summary>
+    /// <summary>Parses comma-separated IP addresses and CIDR networks. Returns null if any entry is invalid.</summary>
     private static List<IPNetwork>? Networks(string text)
     {
         var networks = new List<IPNetwork>();

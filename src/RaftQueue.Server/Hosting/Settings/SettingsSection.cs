@@ -84,7 +84,6 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return bool.TryParse(value, out bool flag) ? flag : throw Invalid(name, value, "true or false");
     }
 
-    /// <summary>Returns a reader for a subsection.</summary>
     public SettingsSection Section(string name)
     {
         _known.Add(name);

@@ -3,7 +3,6 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Transfers leadership to a node.</summary>
 internal static class ClusterLeaderCommand
 {
     public static Command Build()

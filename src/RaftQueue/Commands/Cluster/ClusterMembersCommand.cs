@@ -4,7 +4,6 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>The commands that add a node, waiting until it is a voter, and that remove a node.</summary>
 internal static class ClusterMembersCommand
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);

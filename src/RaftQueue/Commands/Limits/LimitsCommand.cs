@@ -96,7 +96,7 @@ internal static class LimitsCommand
         : long.TryParse(concurrency, NumberStyles.None, CultureInfo.InvariantCulture, out long max) ? max
         : throw new UsageException($"--concurrency is \"{concurrency}\"; expected a number or none.");
 
-    /// <summary>Formats a limit, for example <c>concurrency 5, 10/s</c>.</summary>
+    /// <summary>Formats a limit for display, for example <c>concurrency 5, 10/s</c>.</summary>
     private static string Text(LimitInfo limit)
     {
         string?[] words =

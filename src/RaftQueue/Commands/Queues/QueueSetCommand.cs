@@ -34,7 +34,9 @@ internal static class QueueSetCommand
         HelpName = "NAME",
     };
 
-    /// <summary>The remaining options, each of which sets a single value.</summary>
+    /// <summary>
+    /// The options that map directly to one queue setting, which are all except <c>--rate</c>, <c>--burst</c> and <c>--limit</c>.
+    /// </summary>
     private static readonly Setting[] Settings =
     [
         new("--concurrency", "N", "Maximum number of jobs that are leased concurrently.", "concurrency", Number),
@@ -127,10 +129,8 @@ internal static class QueueSetCommand
         Durations.Parse(text) is { } value ? JsonValue.Create((long)value.TotalMilliseconds) : null;
 
     /// <summary>An option that sets one queue setting.</summary>
-    /// <param name="Name">The option's name.</param>
-    /// <param name="Example">An example value.</param>
-    /// <param name="Description">The text for the help page.</param>
-    /// <param name="Path">The path of the value in the queue's settings.</param>
+    /// <param name="Example">An example value for help and error messages.</param>
+    /// <param name="Path">The slash-separated path of the value in the queue's JSON settings.</param>
     /// <param name="Read">Parses a value, and returns null if it is invalid.</param>
     private sealed record Setting(string Name, string Example, string Description, string Path, Func<string, JsonValue?> Read)
     {

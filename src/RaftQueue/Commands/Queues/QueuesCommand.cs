@@ -4,7 +4,9 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists the queues with their job counts.</summary>
+/// <summary>
+/// Lists the queues with their job counts. Subcommands purge, redrive, pause, resume, configure or delete a queue.
+/// </summary>
 internal static class QueuesCommand
 {
     public static Command Build()

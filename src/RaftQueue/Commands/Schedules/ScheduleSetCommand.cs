@@ -3,7 +3,6 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Creates or updates a recurring schedule.</summary>
 internal static class ScheduleSetCommand
 {
     private static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };

@@ -5,7 +5,6 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists, creates and manages recurring schedules.</summary>
 internal static class SchedulesCommand
 {
     private static readonly Argument<string> Name = new("NAME") { Description = "The schedule's name." };
@@ -57,7 +56,10 @@ internal static class SchedulesCommand
         return command;
     }
 
-    /// <summary>Prints one line with the schedule's name and next run time.</summary>
+    /// <summary>
+    /// Confirms a change to a schedule by printing its name and its next run time (or that it is paused), or the whole schedule
+    /// with <c>--json</c>.
+    /// </summary>
     public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule)
     {
         if (run.IsJson)

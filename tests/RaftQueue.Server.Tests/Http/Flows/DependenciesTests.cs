@@ -3,7 +3,6 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests job dependencies against the API specification.</summary>
 public sealed class DependenciesTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

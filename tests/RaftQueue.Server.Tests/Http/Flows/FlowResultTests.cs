@@ -4,7 +4,8 @@ using RaftQueue.Server.Tests.Support;
 namespace RaftQueue.Server.Tests.Http;
 
 /// <summary>
-/// Tests the results that a join job receives from its dependencies, in the same shard and in a different shard.
+/// Tests the results that a job receives from the jobs it depends on, both when they are in its own shard and when they are in
+/// another.
 /// </summary>
 public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {

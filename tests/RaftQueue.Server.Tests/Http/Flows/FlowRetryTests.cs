@@ -4,8 +4,8 @@ using RaftQueue.Server.Tests.Support;
 namespace RaftQueue.Server.Tests.Http;
 
 /// <summary>
-/// Tests failing and retrying the steps of a flow. Payments are in shard 0. Each test runs with the shipments in the same shard
-/// and in a different shard.
+/// Tests failing and retrying dependent jobs, using shipment jobs that depend on payment jobs. Payments are in shard 0, and each
+/// test runs with the shipments in the same shard and in a different one.
 /// </summary>
 public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {

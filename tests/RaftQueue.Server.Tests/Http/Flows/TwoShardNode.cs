@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>A node with two shards, with helpers for the requests that flow tests use.</summary>
+/// <summary>A node with two shards, with request helpers for the tests of job dependencies and dead letters.</summary>
 public sealed class TwoShardNode : IAsyncLifetime
 {
     private readonly TestNode _node = new(new Dictionary<string, string?> { ["RaftQueue:Shards"] = "2" });
@@ -16,7 +16,7 @@ public sealed class TwoShardNode : IAsyncLifetime
 
     public Task DisposeAsync() => _node.DisposeAsync();
 
-    /// <summary>Returns the name of an unused queue in this shard.</summary>
+    /// <summary>Returns the name of an unused queue that maps to <paramref name="shard"/>.</summary>
     public string NewQueue(int shard)
     {
         while (true)

@@ -43,7 +43,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
             }
         }
 
-        // the dashboard must load before it can prompt for the token
+        // The dashboard's assets need no token, because the dashboard must load before it can prompt for one.
         open.RemoveWhere(route => route.StartsWith("/assets/", StringComparison.Ordinal));
         Assert.Equal(OpenRoutes, open);
     }
@@ -75,7 +75,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         );
     }
 
-    /// <summary>The dashboard exchanges the token for this cookie.</summary>
+    /// <summary>The dashboard exchanges the admin token for a session cookie, which authenticates its later requests.</summary>
     [Fact]
     public async Task ABrowserGetsASessionCookieThatReplacesTheToken()
     {
@@ -86,11 +86,12 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.Equal(["httponly", "path=/", "samesite=strict"], cookie[1..].Order(StringComparer.Ordinal));
         Assert.Equal(200, await GetStatusWithCookieAsync(cookie[0]));
         Assert.Equal(200, await GetStatusWithCookieAsync($"other=1; {cookie[0]}"));
-        // a session cannot renew itself
+        // A session cookie cannot be used to obtain a new session.
         Assert.Equal(401, (await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Cookie", cookie[0]))).Status);
         Assert.Equal(401, await GetStatusWithCookieAsync(cookie[0][..^1] + (cookie[0][^1] == '0' ? '1' : '0')));
         string[] parts = cookie[0].Split('=', '.');
-        Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}")); // a forged later expiry
+        // The expiry time in the cookie is forged to be later.
+        Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}"));
         Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}"));
         Reply foreign = await _http.PostAsync(
             "/v1/queues/q/jobs",

@@ -46,7 +46,6 @@ public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains(expected, reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    /// <summary>The added node does not need to be running yet.</summary>
     [Fact]
     public async Task ANodeIsAddedAsALearnerAndRemovedAgain()
     {

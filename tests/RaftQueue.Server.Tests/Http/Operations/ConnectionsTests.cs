@@ -35,7 +35,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
         }
 
         Assert.Equal(200, (await _node.Http.GetReplyAsync("/healthz/live")).Status);
-        // succeeds once some connections have been idle long enough
+        // An enqueue succeeds once some connections have been idle long enough to be evicted.
         await WaitUntilAsync(async () => (await EnqueueAsync("q")).Status == 201);
         Assert.DoesNotContain("HTTP/1.1 200", await ProbeAsync(_held[0]), StringComparison.Ordinal);
         Assert.Contains("HTTP/1.1 200", await ProbeAsync(_held[^1]), StringComparison.Ordinal);
@@ -114,7 +114,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
         locked.Http.DefaultRequestHeaders.ConnectionClose = true;
         int alive = 0,
             enqueued = 0;
-        // succeeds once those connections are a second old
+        // Requests succeed once the unauthenticated connections are a second old and can be evicted.
         await WaitUntilAsync(async () => (alive = await StatusAsync(HttpMethod.Get, "/healthz/live")) == 200);
         await WaitUntilAsync(async () => (enqueued = await StatusAsync(HttpMethod.Post, "/v1/queues/q/jobs")) == 201);
         await locked.DisposeAsync();

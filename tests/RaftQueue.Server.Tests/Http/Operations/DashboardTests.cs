@@ -68,7 +68,7 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
             foreach (Match reference in FileReference().Matches(reply.Text))
             {
                 string file = reference.Groups["file"].Value;
-                // imports are relative to the importing file, URLs in markup to the root
+                // Imports are relative to the importing file, while URLs in markup are relative to the root.
                 string from = file.StartsWith('.') ? path : "/";
                 open.Enqueue(new Uri(new Uri(node.Host.Address, from), file).AbsolutePath);
             }

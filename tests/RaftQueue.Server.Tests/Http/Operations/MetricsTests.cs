@@ -5,7 +5,6 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests <c>GET /metrics</c>.</summary>
 public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
 {
     /// <summary>
@@ -15,7 +14,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     public async Task MetricsUseThePrometheusTextFormat()
     {
         await node.Http.PostAsync("/v1/queues/measured/jobs", """{"jobs":[{},{},{"delayMs":600000}]}""");
-        await node.Http.GetContainingAsync("/metrics", "/v1/queues/{queue}/jobs"); // a request is counted after its response
+        // Poll, because a request is counted only after its response is sent.
+        await node.Http.GetContainingAsync("/metrics", "/v1/queues/{queue}/jobs");
         Reply reply = await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_jobs{queue=\"measured\"");
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", reply.Message.Content.Headers.ContentType!.ToString());
         string page = reply.Text;
@@ -108,7 +108,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             var together = new ParallelOptions { MaxDegreeOfParallelism = 100 };
             for (int round = 1; round <= 3; round++)
             {
-                // busier than the queues of earlier rounds
+                // Each round enqueues more jobs per queue than the previous one, so that its queues are the busiest and must be
+                // reported.
                 string jobs = $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat("{}", round))}}]}""";
                 await Parallel.ForAsync(0, QueueMetrics.MaxQueues, together, async (i, _) =>
                     await other.Http.PostAsync($"/v1/queues/{round}-{i}/jobs", jobs)

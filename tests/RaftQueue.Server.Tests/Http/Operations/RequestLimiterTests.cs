@@ -3,7 +3,10 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Checks that large bodies wait for capacity and that requests that finish jobs have their own lane.</summary>
+/// <summary>
+/// Checks that requests with large bodies wait for memory capacity, and that requests that finish jobs have separate capacity, so
+/// that new work cannot block them.
+/// </summary>
 public sealed class RequestLimiterTests : IDisposable
 {
     private const int MiB = 1 << 20;

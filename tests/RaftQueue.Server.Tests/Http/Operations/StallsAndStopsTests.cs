@@ -3,7 +3,6 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests stalled clients and node shutdown.</summary>
 public sealed class StallsAndStopsTests
 {
     [Fact]
@@ -90,7 +89,8 @@ public sealed class StallsAndStopsTests
         node.Host.Server.BeginStop();
         Reply lease = await node.Http.PostAsync("/v1/leases", body, key);
 
-        // A repeated request gets the original leases. A new request is sent to another node because a job is available.
+        // With its idempotency key, the request gets the original lease. Without a key it gets 503, so that the client leases the
+        // available job from another node.
         Assert.Equal(keyed ? 200 : 503, lease.Status);
         if (keyed)
             Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());

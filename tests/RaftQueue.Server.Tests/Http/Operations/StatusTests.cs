@@ -9,7 +9,10 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests how a node reports repairs and in-doubt state in <c>GET /v1/cluster</c> and <c>/metrics</c>.</summary>
+/// <summary>
+/// Tests how a node reports its status in <c>GET /v1/cluster</c>, <c>GET /v1/throughput</c> and <c>/metrics</c>, including page
+/// repairs and a state that differs from other voters' (<c>inDoubt</c>).
+/// </summary>
 public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
@@ -56,7 +59,8 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         Reply reply;
         do
         {
-            await Task.Delay(100); // poll until the current interval has ended
+            // Throughput is reported only for completed intervals, so poll until the current one has ended.
+            await Task.Delay(100);
             reply = await node.Http.GetReplyAsync("/v1/throughput");
         } while (Counts("enqueued").Sum() < 7);
 

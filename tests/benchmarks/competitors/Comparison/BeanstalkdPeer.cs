@@ -42,7 +42,9 @@ internal sealed class BeanstalkdPeer : IPeer
     public Task EnqueueBatchAsync(int jobs) =>
         ExecuteAsync(connection => connection.ExecuteAsync([.. Enumerable.Repeat(Put, jobs)]));
 
-    /// <summary>Uses a single connection, because only the connection that reserved a job can delete it.</summary>
+    /// <summary>
+    /// Reserves and deletes jobs over a single connection, because only the connection that reserved a job can delete it.
+    /// </summary>
     public async Task<IReadOnlyList<string>> FinishAsync(int maxJobs) =>
         await ExecuteAsync(async connection =>
         {

@@ -136,11 +136,12 @@ internal static class Comparison
         Task<double> measuring = CallRate.MeasureAsync(Callers, duration, async () =>
         {
             string id = await peer.EnqueueAsync();
-            await Completion(id).Task; // the job may finish before the enqueue returns its id
+            // The worker may have finished the job before the enqueue returned, so either side may create the completion.
+            await Completion(id).Task;
             finished.TryRemove(id, out _);
             return 1;
         });
-        // rethrow the exception that stopped the workers
+        // The workers end early only if they fail, so rethrow their exception.
         if (await Task.WhenAny(measuring, working) == working)
             await working;
         await stop.CancelAsync();

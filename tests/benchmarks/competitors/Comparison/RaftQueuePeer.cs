@@ -3,7 +3,10 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Competitors;
 
-/// <summary>RaftQueue, or another system with the same API. All calls go to the leader, as they do for RabbitMQ.</summary>
+/// <summary>
+/// A queue in RaftQueue, or in another system with the same HTTP API. All calls go directly to the leader, as they do in the
+/// RabbitMQ comparison.
+/// </summary>
 internal sealed class RaftQueuePeer(RaftQueueClient client, HttpClient http, string queue) : IPeer
 {
     private static readonly NewJob Job = new() { Payload = JsonText.FromString(IPeer.Payload), Keep = TimeSpan.FromSeconds(1) };

@@ -13,14 +13,17 @@ internal sealed record ClusterPlan(string Directory, int Port)
 
     public int Nodes { get; init; } = 3;
 
-    /// <summary>DotNext only: gets the number of entries between snapshots. 0 disables snapshots and their cost.</summary>
+    /// <summary>
+    /// Gets the number of log entries between snapshots, or 0 to disable snapshots and their cost. Applies only to DotNext.
+    /// </summary>
     public int SnapshotEvery { get; init; }
 
     /// <summary>
-    /// DotNext only: gets whether heartbeats are seconds apart, so that only a write makes the leader contact its followers.
+    /// Gets whether heartbeats are seconds apart, so that in between only a write makes the leader contact its followers. Applies
+    /// only to DotNext.
     /// </summary>
     public bool SlowHeartbeats { get; init; }
 
-    public IReadOnlyList<NodeEndpoints> Places =>
+    public IReadOnlyList<NodeEndpoints> Endpoints =>
         [.. Enumerable.Range(Port, Nodes).Select(http => new NodeEndpoints("127.0.0.1", http, http + PeerPortOffset))];
 }

@@ -13,7 +13,7 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
 
     /// <summary>Returns RaftQueue as shipped, with its default settings.</summary>
     public static Contestant OnRaftQueue(string program) =>
-        new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Places, settings: ""));
+        new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Endpoints, settings: ""));
 
     /// <summary>Returns the job store running on DotNext.</summary>
     /// <param name="name">The name in the table.</param>
@@ -24,9 +24,9 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
             return new Cluster([.. Enumerable.Range(1, plan.Nodes).Select(id => new DotNextNode(plan, id, unmodified))]);
         });
 
-    /// <summary>Runs this program as a node.</summary>
+    /// <summary>A DotNext cluster node, which runs as a child process of this same executable.</summary>
     private sealed class DotNextNode(ClusterPlan plan, int id, bool unmodified)
-        : ProcessNode(Environment.ProcessPath!, plan.Directory, id, plan.Places, settings: "")
+        : ProcessNode(Environment.ProcessPath!, plan.Directory, id, plan.Endpoints, settings: "")
     {
         protected override IReadOnlyList<string> Command()
         {
@@ -34,8 +34,8 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
                 DataDirectory,
                 Id,
                 plan.Nodes,
-                plan.Places[0].HttpPort,
-                plan.Places[0].PeerPort,
+                plan.Endpoints[0].HttpPort,
+                plan.Endpoints[0].PeerPort,
                 plan.SlowHeartbeats ? SlowElectionMs : ElectionMs,
                 plan.SlowHeartbeats ? 0.9 : 0.5,
                 plan.SnapshotEvery,

@@ -70,7 +70,8 @@ internal sealed class DotNextComparison(string program, string directory, int po
     }
 
     /// <summary>
-    /// The vulnerable window is short and may close before the write arrives, so the trial is repeated unless a write was lost.
+    /// Runs the <see cref="TwoCopies"/> trial and counts the confirmed and lost writes. A write can be lost only during a short
+    /// window, which a trial may miss, so the trial is repeated until a write is lost or <see cref="MaxAttempts"/> is reached.
     /// </summary>
     private (int Confirmed, int Lost, string? Trouble) RunTwoCopiesTrials(Contestant one)
     {

@@ -39,7 +39,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         }
         catch (IOException exception)
         {
-            // A failure to recover is also a result.
+            // A cluster that fails to recover is reported as a finding instead of aborting the comparison.
             return new FaultResult(fault, calls is null ? 0 : Confirmed(calls).Count, Lost: null, _next, [exception.Message]);
         }
     }
@@ -91,7 +91,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
             found[at] = caller.ReadAll(cluster.All[at], jobs);
         });
         var byNode = cluster.All.Zip(found).ToDictionary(pair => pair.First.Id, pair => pair.Second);
-        // Jobs remain in the queue, so skip the check that all work was completed (P11).
+        // The load leaves jobs in the queue, so ignore property P11, which requires that all work is completed.
         List<string> findings =
         [
             .. HistoryVerifier

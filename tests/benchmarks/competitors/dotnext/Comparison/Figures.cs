@@ -1,6 +1,5 @@
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Statistics for the results table.</summary>
 internal static class Figures
 {
     /// <summary>Returns the median (the upper one for an even count), or NaN if there are no numbers.</summary>

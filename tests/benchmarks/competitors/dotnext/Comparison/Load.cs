@@ -78,7 +78,7 @@ internal sealed class Load : IDisposable
         caller.Enqueue(node, Queue, new RequestedJob { Payload = payload }, key: null);
     }
 
-    /// <summary>Abandons one job in ten, which is redelivered when its lease expires.</summary>
+    /// <summary>Leases jobs and acks them, but abandons one in ten so that it is redelivered when its lease expires.</summary>
     private static void Work(HistoryCaller caller, ClusterNode node, Random random)
     {
         foreach (Grant grant in caller.Lease(node, Queue, MaxJobs, LeaseMs, waitMs: 0).Grants)

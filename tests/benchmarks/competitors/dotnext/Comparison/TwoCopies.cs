@@ -33,7 +33,8 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             for (int job = 0; job < JobsDuringOutage; job++)
                 Enqueue(leader);
 
-            // The second node learns from a heartbeat that the last job is committed, so the next heartbeat is seconds away.
+            // Wait until the follower that stayed up has applied the last job. It learns of the commit from a heartbeat, so the
+            // next heartbeat is then seconds away.
             Waiting.ForSameState([leader, second]);
             lagging.Start();
             Waiting.Until(() => lagging.TryGet("/healthz/live", out _), "the stopped node did not restart");
@@ -75,7 +76,9 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
         );
     }
 
-    /// <summary>Compares the payload too, because another job may reuse the id of a lost job.</summary>
+    /// <summary>
+    /// Returns whether every node has the job. The payload is compared too, because another job may reuse the id of a lost job.
+    /// </summary>
     private bool ExistsOnAll(IReadOnlyCollection<ClusterNode> nodes, RequestedJob job)
     {
         Waiting.ForSameState(nodes);

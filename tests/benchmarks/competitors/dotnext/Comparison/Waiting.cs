@@ -3,7 +3,6 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Helpers that wait for a cluster to reach a state.</summary>
 internal static class Waiting
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(10);

@@ -15,7 +15,9 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// because DotNext reveals the index only after the append and also counts its own internal entries.
 /// </summary>
 /// <param name="directory">The snapshot directory.</param>
-/// <param name="self">The incarnation whose command results are kept for waiting requests.</param>
+/// <param name="self">
+/// Identifies this process. Only the results of commands that it submitted are kept for waiting requests.
+/// </param>
 /// <param name="snapshotEvery">
 /// The number of entries between snapshots, or 0 for none. A snapshot contains all entries so far.
 /// </param>
@@ -68,7 +70,10 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
         return new(_entries.Count % snapshotEvery == 0);
     }
 
-    /// <summary>Needs no lock, because DotNext applies no entries while it writes a snapshot.</summary>
+    /// <summary>
+    /// Writes all applied entries as the snapshot. No lock is needed, because DotNext applies no entries while it writes a
+    /// snapshot.
+    /// </summary>
     protected override async ValueTask PersistAsync(IAsyncBinaryWriter writer, CancellationToken token)
     {
         byte[] length = new byte[sizeof(int)];

@@ -26,7 +26,7 @@ internal sealed class Peer
         {
             Location = Path.Combine(settings.Directory, "log"),
             ChunkSize = LogChunkBytes,
-            // This strategy measured twice as fast as the alternative.
+            // Private memory measured twice as fast as DotNext's other memory management strategy.
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.PrivateMemory,
         };
         _log = settings.Unmodified ? new WriteAheadLog(options, state) : new FlushedLog(options, state);
@@ -46,7 +46,9 @@ internal sealed class Peer
         : _cluster.Leader?.EndPoint is IPEndPoint endPoint ? _settings.IdOf(endPoint)
         : 0;
 
-    /// <summary>Gets the index of the last log entry, in the job store's numbering.</summary>
+    /// <summary>
+    /// Gets the index of the last log entry, converted to the job store's numbering, which omits DotNext's internal entries.
+    /// </summary>
     public long LastIndex => State.Applied.Index + _log.LastEntryIndex - _log.LastAppliedIndex;
 
     public long CommitIndex => State.Applied.Index + _log.LastCommittedEntryIndex - _log.LastAppliedIndex;
@@ -108,7 +110,8 @@ internal sealed class Peer
     }
 
     /// <summary>
-    /// Configures all members statically, because a bootstrap node that adds the others would lose them with its first snapshot.
+    /// Creates the cluster configuration with a static list of all members. If one node bootstrapped the cluster and added the
+    /// others, it would lose them with its first snapshot.
     /// </summary>
     private static RaftCluster.TcpConfiguration Configuration(PeerSettings settings)
     {

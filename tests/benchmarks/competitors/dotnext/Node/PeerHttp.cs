@@ -38,7 +38,8 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         builder.Logging.AddSimpleConsole().AddFilter("Microsoft", LogLevel.Warning);
         builder.Services.AddRoutingCore();
         builder.WebHost.UseKestrelCore().UseUrls(settings.HttpOf(settings.Id).ToString());
-        builder.WebHost.UseSockets(static sockets => sockets.UnsafePreferInlineScheduling = true); // as in RaftQueue
+        // RaftQueue uses the same setting, so the comparison is fair.
+        builder.WebHost.UseSockets(static sockets => sockets.UnsafePreferInlineScheduling = true);
         WebApplication app = builder.Build();
         app.MapGet("/healthz/live", http => WriteAsync(http, peer.HasJoined ? 200 : 503, static _ => true));
         app.MapGet("/healthz/ready", http => WriteAsync(http, peer.Leader == 0 ? 503 : 200, static _ => true));
@@ -192,7 +193,8 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
     private async Task ReadJobAsync(HttpContext http)
     {
         using var job = new PooledBuffer();
-        // With a log index, the checker treats "not found" as a definite result and not as a rejected request.
+        // Always send the RaftQueue-Index header, because without it the history checker treats "not found" as a rejected request
+        // instead of a definite result.
         SetIndex(http, peer.State.Applied.Index);
         bool isId = JobId.TryParse(Encoding.ASCII.GetBytes((string)http.Request.RouteValues["job"]!), out JobId id);
         if (!isId || !peer.State.TryWriteJob(id, job))

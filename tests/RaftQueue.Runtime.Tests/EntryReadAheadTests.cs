@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>Tests the read-ahead buffer of committed entries between the log and the state machine.</summary>
-public sealed class EntriesAheadTests
+public sealed class EntryReadAheadTests
 {
     private const int Entries = 20_000;
 
@@ -41,7 +41,10 @@ public sealed class EntriesAheadTests
         Assert.Null(ahead.Take(new LogIndex(Entries + 9)));
     }
 
-    /// <summary>An entry can be megabytes in size, and a mostly idle shard would retain it until its next entry.</summary>
+    /// <summary>
+    /// The buffer must drop its reference to a returned entry, because an entry can be megabytes in size and an idle shard would
+    /// retain it indefinitely.
+    /// </summary>
     [Fact]
     public void TheLastEntryThatWasTakenIsNotKept()
     {
@@ -63,7 +66,6 @@ public sealed class EntriesAheadTests
         return new WeakReference(ahead.Take(new LogIndex(3)));
     }
 
-    /// <summary>An in-memory log that counts the entries it returns.</summary>
     private sealed class MemoryLog(int entries) : IStoredLog
     {
         public int EntriesRead { get; private set; }

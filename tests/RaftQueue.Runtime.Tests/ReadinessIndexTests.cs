@@ -2,8 +2,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A node is ready if it keeps up with the leader. It need not be fully up to date at every instant.</summary>
-public sealed class CommitToHaveTests
+/// <summary>
+/// Tests <see cref="ReadinessIndex"/>, the log index that a node must have applied to report itself ready. It trails the commit
+/// index, so that a node that keeps up under load stays ready.
+/// </summary>
+public sealed class ReadinessIndexTests
 {
     private const long Second = 1_000_000;
 

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Tests;
 
-public sealed class StoredCheckerTests
+public sealed class LogDurabilityCheckerTests
 {
     private static readonly ShardId Shard = new(0);
     private static readonly NodeId One = new(1);

@@ -33,7 +33,7 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.All(Enum.GetValues<NetworkEffect>(), kind =>
             Assert.InRange(totals.Tally.NetworkEffects.RunsWith(kind), 1, totals.Passed - 1)
         );
-        Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients go on while a majority alone is healed");
+        Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients continue while only a majority is healed");
     }
 
     /// <summary>

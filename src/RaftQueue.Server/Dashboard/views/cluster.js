@@ -70,6 +70,6 @@ function progress(shard, member, isOwn) {
   if (!isOwn && shard.role !== 'leader') return 'Reachable';
   if (shard.leader === null) return 'Waiting for a leader';
   const behind = shard.commitIndex - (isOwn ? shard.appliedIndex : member.matchIndex);
-  if (behind > 0) return `Behind by ${count(behind)}`;
-  return isOwn ? 'Up to date' : `Up to date, last contact ${duration(member.lagMs)} ago`;
+  if (behind > 0) return `Behind by ${count(behind)} ${behind === 1 ? 'entry' : 'entries'}`;
+  return isOwn ? 'Up to date' : `Up to date, seen ${duration(member.lagMs)} ago`;
 }

@@ -352,7 +352,7 @@ public sealed partial class CheckerTests
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a", "c"], []));
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a"]));
         Fails("P6", "had already reached b", ListingChecker.Check, BuildHistory(["a", "b"], ["b", "c"], []));
-        Fails("P6", "2 at most", ListingChecker.Check, BuildHistory(["a", "b", "c"]));
+        Fails("P6", "but the limit was 2", ListingChecker.Check, BuildHistory(["a", "b", "c"]));
     }
 
     [Theory]

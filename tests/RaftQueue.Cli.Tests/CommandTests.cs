@@ -497,8 +497,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
 
     [Theory]
     [InlineData("/priority", "enqueue", "refused", "1", "--priority", "12")]
-    [InlineData("A queue's name", "enqueue", "a b", "1")]
-    [InlineData("A queue's name", "work", "a b", "--", "true")]
+    [InlineData("A queue name", "enqueue", "a b", "1")]
+    [InlineData("A queue name", "work", "a b", "--", "true")]
     public async Task AnInvalidRequestIsAUsageErrorReportedOnce(string what, params string[] arguments)
     {
         Run.Result rejected = await cluster.CommandAsync(arguments);

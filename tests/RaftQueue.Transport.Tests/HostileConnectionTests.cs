@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
@@ -46,7 +47,15 @@ public sealed class HostileConnectionTests
         await using var one = new TestNode(1, options: options => options with { HandshakeTimeoutMs = 200 });
         one.Start();
         using RawPeer raw = await RawPeer.DialAsync(one);
-        await raw.WriteAsync(RawPeer.Frame(FrameKind.Hello, new byte[100]).AsSpan(0, bytesSent).ToArray());
+        try
+        {
+            await raw.WriteAsync(RawPeer.Frame(FrameKind.Hello, new byte[100]).AsSpan(0, bytesSent).ToArray());
+        }
+        catch (SocketException exception) when (exception.SocketErrorCode is SocketError.Shutdown or SocketError.ConnectionReset)
+        {
+            // On a busy machine, the timeout can expire before the write. The node must report the same reason.
+        }
+
         await raw.UntilClosedAsync();
         await one.Handler.UntilAsync("refused");
         Assert.EndsWith("no hello within 200 ms", one.Handler.Events.Single().Text, StringComparison.Ordinal);

@@ -56,7 +56,7 @@ public sealed class RaftCheckerTests
         _checker.OnLogEntry(Shard, Two, 1, 5, 50, 40);
         _checker.OnLogEntry(Shard, Two, 2, 5, 51, 40);
         Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 52, 40), "a different entry 5");
-        Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 50, 41), "in front of 5");
+        Fails(() => _checker.OnLogEntry(Shard, Two, 1, 5, 50, 41), "before index 5");
     }
 
     [Fact]

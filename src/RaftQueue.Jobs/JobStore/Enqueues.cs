@@ -318,13 +318,8 @@ internal sealed class Enqueues(
         if (!spec.DependsOn.IsEmpty)
         {
             bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
-            rare.DependsOn = dependents.Link(
-                id,
-                default,
-                dependents.Resolve(spec.DependsOn, _earlier),
-                runsAfterFailure,
-                out end
-            );
+            List<JobId> dependencies = dependents.Resolve(spec.DependsOn, _earlier);
+            rare.DependsOn = dependents.Link(id, default, dependencies, runsAfterFailure, out end);
         }
 
         if (!rare.Group.IsEmpty)

@@ -119,7 +119,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("state=ded", "?state", "scheduled")]
     [InlineData("retrying=maybe", "?retrying", "true or false")]
-    [InlineData("queue=a%20b", "?queue", "A-Z")]
+    [InlineData("queue=a%20b", "?queue", "ASCII letters")]
     [InlineData("createdAfter=yesterday", "?createdAfter", "RFC 3339")]
     [InlineData("queue=a&queue=b", "?queue", "Duplicate")]
     [InlineData("cursor=1.2", "?cursor", "cursor")]

@@ -2,7 +2,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Tests for fencing (P2) and for the finality of acks (P3).</summary>
+/// <summary>
+/// Tests for two checked properties: a job has at most one lease at a time, with increasing fencing tokens (P2), and an ack is
+/// final (P3).
+/// </summary>
 public sealed partial class CheckerTests
 {
     [Fact]
@@ -60,7 +63,8 @@ public sealed partial class CheckerTests
                 )
                 .Record()
         );
-        // An extend with an unknown outcome may have shortened the lease.
+        // A lease extension request whose outcome is unknown may have shortened the lease, so the early second lease is not a
+        // violation.
         FenceChecker.Check(
             TwoLeases(secondAtMs: 120, beforeSecond: history =>
                     history.OnLease(OperationKind.Extend, 2, (90, 95), null, 2, delayMs: 5)
@@ -91,7 +95,8 @@ public sealed partial class CheckerTests
     [Fact]
     public void P2AnExpiredLeaseIsFollowedByTheBackoff()
     {
-        // By the harness's clock, at least nine tenths of the 100 ms lease and the 5 s backoff must pass.
+        // The second lease may start only after the 100 ms lease and the 5 s backoff. The checker requires just 90% of that time,
+        // because the cluster's clock may run faster than the test's.
         Fails("P2", "too early", FenceChecker.Check, TwoLeases(secondAtMs: 4_600, backsOff: true));
         FenceChecker.Check(TwoLeases(secondAtMs: 4_700, backsOff: true).Record());
         HistoryBuilder replaced = TwoLeases(

@@ -255,7 +255,7 @@ public sealed partial class CheckerTests
     [InlineData(9, 5_000, true)]
     public void P5ANackWithoutADelayWaitsForTheBackOff(long attempt, int backOffMs, bool holds)
     {
-        // By the harness's clock, nine tenths of the backoff must pass.
+        // The checker requires only 90% of the backoff to pass, because the cluster's clock may run faster than the test's.
         int secondAtMs = 100 + (backOffMs * 9 / 10);
         var retry = new RetryPolicy(BackoffKind.Exponential, 1_000, 5_000, 200_000);
         HistoryBuilder history = new();
@@ -538,8 +538,8 @@ public sealed partial class CheckerTests
     }
 
     /// <summary>
-    /// Builds a history in which job 2 is leased for 100 ms with fence 2 by a call from 70 to 80 ms, and later with fence 3. The
-    /// job has either no backoff or the built-in one.
+    /// Builds a history in which job 2 is leased twice: for 100 ms with fencing token 2 by a call from 70 to 80 ms, and at
+    /// <c>secondAtMs</c> with token 3. The job has the default backoff if <c>backsOff</c> is set, and otherwise none.
     /// </summary>
     private static HistoryBuilder TwoLeases(int secondAtMs, Action<HistoryBuilder>? beforeSecond = null, bool backsOff = false)
     {

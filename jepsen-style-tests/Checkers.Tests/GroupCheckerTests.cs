@@ -33,7 +33,7 @@ public sealed class GroupCheckerTests
 
     [Theory]
     [InlineData(2, false)]
-    [InlineData(1, true)] // attempt 1 again: the job may have died and been retried manually
+    [InlineData(1, true)] // the attempt number is 1 again, so the job may have become dead and been retried manually
     public void P7NothingStartsWhileAFailedJobWaits(int attempt, bool holds)
     {
         HistoryBuilder history = TwoGroupedJobs("g");

@@ -2,7 +2,9 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Tests how the checkers account for purges and redrives when no log is available.</summary>
+/// <summary>
+/// Tests how the checkers account for purges and redrives when they have only the client history and not the Raft log.
+/// </summary>
 public sealed class OperatingCheckerTests
 {
     [Theory]

@@ -3,7 +3,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Tests;
 
-/// <summary>Tests how the checkers account for manual retries and bulk changes when no log is available.</summary>
+/// <summary>
+/// Tests how the checkers account for manual retries and bulk changes when they have only the client history and not the Raft
+/// log.
+/// </summary>
 public sealed class RetryAndBulkCheckerTests
 {
     [Fact]

@@ -49,7 +49,7 @@ internal sealed class ClusterWatcher
     }
 
     /// <summary>Checks a response of <c>GET /v1/cluster</c> and returns the number of state hashes in it.</summary>
-    /// <exception cref="PropertyViolatedException">The response violates P10.</exception>
+    /// <exception cref="PropertyViolatedException">The response violates a Raft safety property (P10).</exception>
     public static int Check(RaftChecker raft, ReadOnlyMemory<byte> body)
     {
         int hashes = 0;

@@ -3,8 +3,8 @@ using RaftQueue.Checkers;
 namespace RaftQueue.Harness;
 
 /// <summary>
-/// Counts the events in a history that each checker examines, after the log has resolved calls with an unknown outcome. If a
-/// count is zero, the checker could not have found anything.
+/// Counts, for each checker, the events in a history that it examines, once unknown outcomes have been resolved from the log. A
+/// count of zero shows that the checker passed only because it had nothing to check.
 /// </summary>
 internal static class Evidence
 {

@@ -135,7 +135,8 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
                         Job = grant.Job,
                         Fence = grant.Fence,
                         DelayMs = delayMs,
-                        // The error of a nack is a plain string; results and progress are JSON.
+                        // A nack's error is a plain string, whereas an ack's result and an extend's progress are JSON, so remove
+                        // the quotes from the marker for a nack.
                         Mark = kind == OperationKind.Nack ? mark?.Trim('"') : mark,
                     }
             )

@@ -19,7 +19,10 @@ internal sealed class HistoryClient
     private const int QueuePageSize = 2; // fewer than the number of queues, so that a listing needs several pages
     private const int ShortTimeoutMs = 150; // short enough to time out and retry while a call is still in progress
 
-    /// <summary>A short backoff, so that jobs whose lease expired are soon delivered again, including during the drain.</summary>
+    /// <summary>
+    /// A short backoff, so that jobs whose lease expired are soon delivered again, including at the end of the run, when all
+    /// remaining jobs are finished.
+    /// </summary>
     private static readonly RetryPolicy Retry = new(BackoffKind.Fixed, BaseMs: 200, MaxMs: 200, JitterPpm: 500_000);
 
     private readonly int _number;

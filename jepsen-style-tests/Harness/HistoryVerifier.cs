@@ -34,7 +34,8 @@ internal static class HistoryVerifier
             found.Add(("P10", Try(() => CheckLogs(logs))));
             string? lost = Try(() => CheckResponsesAreInLog(history, log.Count));
             found.Add(("P1", lost));
-            // Responses beyond the end of the log cannot be compared with the model.
+            // Replay the log only if it covers all responses, because a response with an index beyond its end cannot be compared
+            // with the reference model.
             if (lost is null)
                 found.Add(
                     (
@@ -61,7 +62,8 @@ internal static class HistoryVerifier
             Truth = truth,
         };
         found.AddRange(Verdicts.Of(record));
-        // Before the last fault ended, any node may have died before it could revoke a lease.
+        // A lease that its client never received must be revoked. One that was requested before the last fault ended may expire
+        // instead, because its node may have died first.
         if (truth is not null)
             found.Add(
                 (

@@ -77,8 +77,8 @@ internal static class HttpHistory
     }
 
     /// <summary>
-    /// Records a rejection. It was decided by the log if it has an index, and otherwise was definitely not applied. Without an
-    /// error code, the outcome stays unknown.
+    /// Records a rejection. If the response has a log index, the call was committed and the state machine rejected it; otherwise
+    /// it was definitely not applied. Without an error code, the outcome stays unknown.
     /// </summary>
     private static void RecordRejection(Operation call, RecordedResponse response, JsonElement root)
     {

@@ -57,7 +57,9 @@ public sealed class CallReportTests
         );
     }
 
-    /// <summary>A shrunk run has so few calls that the report shows all of them.</summary>
+    /// <summary>
+    /// A run that has been shrunk to a minimal failing case has so few calls that the failure report shows all of them.
+    /// </summary>
     [Fact]
     public void AllCallsOfAShortRunAreReported()
     {
@@ -76,7 +78,8 @@ public sealed class CallReportTests
 
     /// <summary>
     /// If a checker finds a violation after the run has ended, the report still shows the node events up to the offending call,
-    /// interleaved with the calls. Collecting them must not change the run's event hash.
+    /// interleaved with the calls. Collecting them must not change the hash of the run's events, which is used to verify
+    /// determinism.
     /// </summary>
     [Fact]
     public void AFailureReportShowsEventsAroundItsCallWithoutChangingTheHash()

@@ -1,6 +1,9 @@
 namespace RaftQueue.Simulation.Tests;
 
-/// <summary>An unknown mutant name is reported immediately, because building the mutants takes minutes.</summary>
+/// <summary>
+/// Tests that an unknown name of a mutant (a deliberately introduced bug) is reported immediately, and not after the mutant
+/// build, which takes minutes.
+/// </summary>
 public sealed class MutantNamesTests
 {
     [Fact]

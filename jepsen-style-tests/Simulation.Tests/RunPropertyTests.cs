@@ -108,7 +108,7 @@ public sealed class RunPropertyTests
         int runs = 0;
         var verdict = new RunVerdict([new Finding("P1", "P1: lost", "")], "");
         var other = new RunVerdict([new Finding("P6", "P6: stale", "")], "");
-        // A run with a wipe fails. A run without a wipe but with a power loss fails with a different property.
+        // A fake checker: a run that wipes a disk violates one property, and a run that has only a power loss violates another.
         RunVerdict Check(RunCase run)
         {
             runs++;

@@ -37,7 +37,8 @@ public sealed class SeedTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Any change to the server changes which faults a seed can inject, so the test searches for seeds that cover every kind.
+    /// Tests that a seed produces the same run in another process, for every kind of fault. The test searches for seeds that
+    /// cover the kinds, because any change to the server changes which faults a seed can inject.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]

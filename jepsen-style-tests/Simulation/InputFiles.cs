@@ -14,7 +14,7 @@ internal static class InputFiles
     public static RunCase Case(string path) => Read(path, text =>
         {
             RunCase run = RunCase.Parse(text);
-            // Even non-nullable members can be missing from a file.
+            // Deserialization leaves a member null if the file omits it, even if its type is non-nullable.
             if (run is not { Plan: { } plan, Workload: { } load, Schedule: { } schedule })
                 throw new FormatException("the plan, workload or schedule is missing");
             Check(plan, schedule);
@@ -25,7 +25,9 @@ internal static class InputFiles
             return run;
         });
 
-    /// <summary>Reads a fault schedule, one fault per line, and validates it against the plan.</summary>
+    /// <summary>
+    /// Reads a fault schedule, one fault per line, and validates it against the run's parameters, such as the number of nodes.
+    /// </summary>
     public static FaultSchedule Schedule(string path, SeedPlan plan) => Read(path, text =>
         {
             var schedule = FaultSchedule.Parse(text);

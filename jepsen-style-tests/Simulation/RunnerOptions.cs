@@ -40,7 +40,7 @@ internal sealed record RunnerOptions
     /// <summary>The number of runs that FsCheck generates.</summary>
     public ulong? Property { get; init; }
 
-    /// <summary>The FsCheck replay number of the first generated run.</summary>
+    /// <summary>The number from which FsCheck generates the first run, so that a failing run can be reproduced.</summary>
     public ulong? Replay { get; init; }
 
     public ulong? Seed { get; init; }
@@ -52,7 +52,9 @@ internal sealed record RunnerOptions
     /// <summary>The seed or file to shrink.</summary>
     public string? Shrink { get; init; }
 
-    /// <summary>The mutants to run; empty for all of them, and null without <c>--mutants</c>.</summary>
+    /// <summary>
+    /// The mutants (deliberately introduced bugs) to run; empty for all of them, and null without <c>--mutants</c>.
+    /// </summary>
     public IReadOnlyList<string>? MutantNames { get; init; }
 
     public bool Plain { get; init; }

@@ -89,7 +89,7 @@ public enum Mutant
     /// <summary>A checkpoint holds the newest membership of the log instead of the one at its index.</summary>
     UncommittedMembershipInCheckpoint,
 
-    /// <summary>A wiped node votes as its previous incarnation, and the vote is counted.</summary>
+    /// <summary>A node whose disk was erased votes under the identity that it had before, and the vote is counted.</summary>
     WipedNodeVotes,
 
     /// <summary>A leader stamps entries with its wall clock.</summary>
@@ -144,7 +144,9 @@ public enum Mutant
     /// <summary>Timer-driven changes to a job, such as lease expiry or becoming due, do not increase its version.</summary>
     TimersDoNotBumpVersion,
 
-    /// <summary>The idempotency window confuses seconds with milliseconds.</summary>
+    /// <summary>
+    /// The period for which idempotency keys are remembered is computed with seconds and milliseconds confused.
+    /// </summary>
     KeyWindowInSeconds,
 
     /// <summary>
@@ -172,13 +174,16 @@ public enum Mutant
     /// <summary>A page that was evicted, reloaded and changed is evicted again without being written.</summary>
     StalePageAfterEviction,
 
-    /// <summary>A checkpoint's superblock is written before the pages that it references are synced.</summary>
+    /// <summary>A checkpoint's header (superblock) is written before the pages that it references are synced.</summary>
     SuperblockBeforePages,
 
     /// <summary>The file space of a checkpoint is reused while a peer is still fetching pages from it.</summary>
     SlotReusedUnderReader,
 
-    /// <summary>Pages are fetched by number, regardless of the index of the peer's checkpoint.</summary>
+    /// <summary>
+    /// A node that fetches a checkpoint from a peer requests pages by number alone, so it can receive pages of a checkpoint at a
+    /// different log index.
+    /// </summary>
     PagesOfAnotherIndex,
 
     /// <summary>
@@ -190,7 +195,9 @@ public enum Mutant
     /// <summary>A leader proposes a membership before the previous one is committed.</summary>
     MembershipsOverlap,
 
-    /// <summary>Cluster time steps forward based on a single clock.</summary>
+    /// <summary>
+    /// Cluster time jumps forward when a single node's clock is ahead, instead of requiring a majority of the clocks.
+    /// </summary>
     StepOnOneClock,
 
     /// <summary>Half of all lease requests return empty although jobs are ready.</summary>
@@ -234,10 +241,16 @@ public enum Mutant
     /// <summary>Other jobs of a group run while a failed job of that group waits for its next attempt.</summary>
     FailedJobLeavesItsGroup,
 
-    /// <summary>From index 201 on, the root page holds a node-specific byte that affects no result.</summary>
+    /// <summary>
+    /// From log index 201 on, the root page of the state holds a node-specific byte. No result changes, but the replicas' pages
+    /// are no longer identical.
+    /// </summary>
     LocalByteInRootPage,
 
-    /// <summary>From index 201 on, job pages hold a node-specific byte after the last record.</summary>
+    /// <summary>
+    /// From log index 201 on, the pages that store jobs hold a node-specific byte after the last record, so the replicas' pages
+    /// are no longer identical.
+    /// </summary>
     LocalByteInJobPage,
 
     /// <summary>A recurring schedule that is due when a new leader's term begins fires twice.</summary>
@@ -261,7 +274,8 @@ public enum Mutant
     BackupWithoutPause,
 
     /// <summary>
-    /// Idempotency keys expire between a backup and its restore, so a message that was already received is applied again.
+    /// Idempotency keys expire between a backup and its restore, so a message from another shard that was already received is
+    /// applied again.
     /// </summary>
     RestoreDropsMessages,
 

@@ -1,6 +1,9 @@
 namespace RaftQueue.Primitives;
 
-/// <summary>Selects the active mutant. This class exists only in the mutant build.</summary>
+/// <summary>
+/// Selects the active mutant, a deliberate bug that the tests must catch. This class exists only in the Mutants build
+/// configuration.
+/// </summary>
 public static class Mutants
 {
     private static readonly Mutant ProcessMutant = Environment.GetEnvironmentVariable("RAFTQUEUE_MUTANT") is { Length: > 0 } name
@@ -11,8 +14,8 @@ public static class Mutants
     private static Mutant _threadMutant;
 
     /// <summary>
-    /// The mutant that is active on this thread, which is how a simulated cluster selects one. Defaults to the one that the
-    /// environment names for the whole process.
+    /// The mutant (deliberate bug) that is active on this thread, so that each simulated cluster can run with its own. Defaults
+    /// to the one that the environment names for the whole process.
     /// </summary>
     public static Mutant Active
     {

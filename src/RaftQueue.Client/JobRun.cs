@@ -80,8 +80,8 @@ public sealed class JobRun
     }
 
     /// <summary>
-    /// Discards the follow-up jobs that the handler requested after the first <paramref name="count"/>. With
-    /// <paramref name="keepIfDead"/>, those from <see cref="ThenIfDead"/> are kept.
+    /// Discards the follow-up jobs that the handler requested, except for the first <paramref name="count"/>. If
+    /// <paramref name="keepIfDead"/> is true, the jobs that were requested with <see cref="ThenIfDead"/> are also kept.
     /// </summary>
     internal void DiscardFollowUps(int count, bool keepIfDead)
     {

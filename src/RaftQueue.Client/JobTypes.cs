@@ -46,7 +46,10 @@ public static class JobTypes
         return IsUserDefined(type) || typeof(T) == typeof(object) ? type : typeof(T);
     }
 
-    /// <summary>The types that a base type lists with <see cref="JsonDerivedTypeAttribute"/>, by name.</summary>
+    /// <summary>
+    /// Returns the derived types that a base type lists with <see cref="JsonDerivedTypeAttribute"/>, keyed by their job type
+    /// names.
+    /// </summary>
     internal static IReadOnlyDictionary<string, Type> DerivedTypesOf(Type type) =>
         DerivedTypes.GetOrAdd(type, static type =>
             type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)

@@ -98,8 +98,8 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Returns the outcome to report after the follow-ups of <paramref name="outcome"/> were rejected: a success becomes a
-    /// failure, and a dead job stays dead.
+    /// Returns the outcome to report after the follow-up jobs of <paramref name="outcome"/> were rejected. A success becomes a
+    /// failed attempt, and a failure stays a failure. In both cases, the reason for the rejection is included in the job's error.
     /// </summary>
     internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
     {
@@ -110,8 +110,8 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Applies the enqueue filters, source and trace context to a job without sending it. Used for follow-up jobs and outbox
-    /// jobs, which are enqueued later.
+    /// Runs a job through the enqueue filters and adds the producer's name (<c>Source</c>) and the trace context, without sending
+    /// the job. Used for follow-up jobs and outbox jobs, which are enqueued later.
     /// </summary>
     internal async Task<NewJob> PrepareAsync(NewJob job)
     {
@@ -174,9 +174,9 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Adds the source and trace context to a job. If the caller supplied an idempotency key, the trace context is omitted,
-    /// because a retry from another span must have an identical body. The server then reads the trace context from the request
-    /// header.
+    /// Adds the producer's name (<c>Source</c>) and the trace context to a job. If the caller supplied an idempotency key, the
+    /// trace context is omitted, because a retry from another span must have an identical body. The server then reads the trace
+    /// context from the request header.
     /// </summary>
     private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {
@@ -197,7 +197,8 @@ public sealed partial class RaftQueueClient
 
     private async Task<IReadOnlyList<EnqueuedJob>> SendSharedRequestAsync(string queue, IReadOnlyList<NewJob> jobs, bool isSplit)
     {
-        TimeSpan? wait = isSplit ? TimeSpan.Zero : null; // Jobs from a rejected batch have already waited for capacity.
+        // A rejected batch is split and resent. Its jobs already waited for space in a full queue, so do not wait again.
+        TimeSpan? wait = isSplit ? TimeSpan.Zero : null;
         return jobs.Count == 1
             ? [await EnqueueOneAsync(queue, jobs[0], idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false)]
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);

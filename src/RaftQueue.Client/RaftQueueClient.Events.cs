@@ -55,7 +55,8 @@ public sealed partial class RaftQueueClient
 
                 if (line.Length > 0)
                     continue;
-                after = id; // An id without an event marks how far the server has scanned.
+                // The server also sends ids without an event, to mark how far it has scanned. A reconnect resumes from there.
+                after = id;
                 isGap = false;
             }
 

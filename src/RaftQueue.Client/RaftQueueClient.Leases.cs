@@ -18,7 +18,10 @@ public sealed partial class RaftQueueClient
     public Task<LeaseResult> AckAsync(Ack ack, CancellationToken cancellationToken = default) =>
         _ack.SendAsync(ack, cancellationToken);
 
-    /// <summary>Marks jobs as succeeded. Items without a definite result are retried for up to <c>WorkerRetryFor</c>.</summary>
+    /// <summary>
+    /// Marks jobs as succeeded. Acks that were not applied, or whose outcome is unknown, are retried for up to the client's
+    /// <c>WorkerRetryFor</c> setting.
+    /// </summary>
     public Task<IReadOnlyList<LeaseResult>> AckAsync(IReadOnlyList<Ack> acks, CancellationToken cancellationToken = default) =>
         _ack.SendAsync(acks, cancellationToken);
 

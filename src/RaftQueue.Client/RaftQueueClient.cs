@@ -14,7 +14,9 @@ public sealed partial class RaftQueueClient : IDisposable
 {
     /// <summary>How long a cancelled lease request may spend releasing the jobs that it was granted.</summary>
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10); // Matches the server's timeout.
+
+    // Matches the server's own timeout for a checkpoint request.
+    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
     private const string SummaryFields =
@@ -89,9 +91,9 @@ public sealed partial class RaftQueueClient : IDisposable
         (await FinishAndLeaseAsync(request, cancellationToken).ConfigureAwait(false)).Jobs;
 
     /// <summary>
-    /// Applies the outcomes in <see cref="LeaseRequest.Finish"/> and leases jobs in one request. If a request with outcomes fails
-    /// and certainly had no effect, it is not retried, so that the caller can send the outcomes separately, which the server may
-    /// still accept.
+    /// Reports the outcomes of finished jobs (<see cref="LeaseRequest.Finish"/>) and leases new jobs in one request. If a request
+    /// with outcomes fails and certainly had no effect, it is not retried. The caller can then report the outcomes in a separate
+    /// request, which the server may still accept.
     /// </summary>
     internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancellationToken)
     {
@@ -104,7 +106,7 @@ public sealed partial class RaftQueueClient : IDisposable
         catch (RaftQueueException exception)
             when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
-            // An idempotency key is only allowed if all queues belong to one shard.
+            // The server rejects an idempotency key if the queues belong to different shards, so retry without the key.
             LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), cancellationToken)
                 .ConfigureAwait(false);
             _leasesFromSeveralShards = true;
@@ -189,8 +191,8 @@ public sealed partial class RaftQueueClient : IDisposable
         StartOperationAsync(queue, "purge", cancellationToken);
 
     /// <summary>
-    /// Makes the dead jobs in a queue ready again and resets their attempt counts. Returns an operation id for
-    /// <see cref="GetOperationAsync"/>, or null if the queue does not exist.
+    /// Redrives a queue: makes its dead jobs ready again and resets their attempt counts. Returns an id for tracking the progress
+    /// with <see cref="GetOperationAsync"/>, or null if the queue does not exist.
     /// </summary>
     public Task<string?> RedriveAsync(string queue, CancellationToken cancellationToken = default) =>
         StartOperationAsync(queue, "redrive", cancellationToken);
@@ -473,8 +475,9 @@ public sealed partial class RaftQueueClient : IDisposable
     }
 
     /// <summary>
-    /// Releases the jobs that a cancelled request was granted, and returns the error if that fails. A grant can race with the
-    /// closing connection, so the only way to learn about it is to repeat the request.
+    /// Releases any jobs that were leased to a cancelled lease request, and returns the error if that fails. The server may have
+    /// leased jobs just as the connection closed, so the only way to find them is to repeat the request with the same idempotency
+    /// key.
     /// </summary>
     private async Task<RaftQueueException?> ReleaseGrantedJobsAsync(LeaseRequest request, string key)
     {

@@ -59,8 +59,8 @@ public sealed record RaftQueueClientOptions
     public HttpMessageHandler? Handler { get; init; }
 
     /// <summary>
-    /// Called to report that a call is stalled and still retrying. It receives the last error one second after all servers have
-    /// failed, or null after three seconds without a response. Must not throw.
+    /// Called to report that a client call is stalled and still retrying. One second after every server has failed once, the
+    /// callback receives the last error. If three seconds pass without any response, it receives null instead. Must not throw.
     /// </summary>
     internal Action<RaftQueueException?>? OnNoResponse { get; init; }
 
@@ -68,8 +68,8 @@ public sealed record RaftQueueClientOptions
     internal Action? OnRecovered { get; init; }
 
     /// <summary>
-    /// How long batched calls wait for the previous shared request before they are sent anyway. The limit keeps leases from
-    /// expiring while that request hangs on a dead connection.
+    /// Concurrent calls are batched into one request, which normally waits for the previous batch to complete. This is the
+    /// longest such wait. The limit keeps leases from expiring while the previous batch hangs on a dead connection.
     /// </summary>
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -16,7 +16,8 @@ public sealed class Worker
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// With <c>StopWhenEmpty</c>, how long the worker waits for a job that is held back by a limit before it checks again.
+    /// How long a worker with <c>StopWhenEmpty</c> waits for a job that a rate or concurrency limit holds back, before it checks
+    /// again whether its queues are empty.
     /// </summary>
     private static readonly TimeSpan HeldBackWait = TimeSpan.FromSeconds(1);
 
@@ -67,9 +68,9 @@ public sealed class Worker
                 free += finished.Count;
                 if (free <= 0 || ended.IsCancellationRequested)
                 {
-                    // No lease request will be sent, so the finished jobs must report their outcomes separately. Either the
-                    // worker is stopping, or it has no free slot because it leased a replacement for a job whose outcome the
-                    // server has not yet accepted.
+                    // Outcomes normally travel with the next lease request, but none will be sent now, so a null result makes
+                    // each finished job report its outcome separately. Either the worker is stopping, or it has no free slot
+                    // because it leased a replacement for a job whose outcome the server has not yet accepted.
                     foreach (PendingOutcome job in finished)
                         job.SetResult(null);
                     continue;
@@ -108,8 +109,8 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Returns whether a limit is temporarily holding back ready jobs. Paused queues do not count, because a pause may last
-    /// indefinitely.
+    /// Returns whether a rate or concurrency limit is temporarily keeping ready jobs from being leased. Paused queues do not
+    /// count, because a pause may last indefinitely.
     /// </summary>
     private async Task<bool> AreJobsHeldBackAsync(CancellationToken ended)
     {
@@ -185,7 +186,9 @@ public sealed class Worker
         }
         catch (RaftQueueException exception) when (finished.Count > 0 && !exception.IsOutcomeUnknown)
         {
-            return null; // The outcomes are reported separately, and the next lease request surfaces the error.
+            // The request had no effect, so the finished jobs report their outcomes separately. If the error persists, the next
+            // lease request surfaces it.
+            return null;
         }
         catch (RaftQueueException exception) when (IsTransient(exception) || _options.OnLeaseRequest is not null)
         {
@@ -262,10 +265,12 @@ public sealed class Worker
     }
 
     /// <summary>
-    /// Reports a job's outcome, retrying until the lease is abandoned, because giving up earlier would waste completed work.
+    /// Reports a job's outcome to the server. Because giving up would waste completed work, it retries until the lease is
+    /// considered abandoned: the lease has expired, and no node has responded for a further lease duration.
     /// </summary>
     /// <returns>
-    /// The outcome that was reported, which differs from the handler's if its follow-ups were rejected, and the response.
+    /// The outcome that was reported, which differs from the handler's if its follow-up jobs were rejected, and the server's
+    /// response.
     /// </returns>
     private async Task<(JobOutcome Outcome, LeaseResult Result)> FinishAsync(
         JobRun run,
@@ -283,7 +288,8 @@ public sealed class Worker
             object item = ItemOf(run.Token, outcome);
             LeaseResult result = (outcome.IsRelease ? null : await done.ReportAsync(run.Token, item).ConfigureAwait(false))
                 ?? await ReportAsync(run.Token, item, timeout.Token).ConfigureAwait(false);
-            // The server's message about an invalid result starts with the name of that field.
+            // The server may reject either the job's result or its follow-up jobs. Only an error message about the result starts
+            // with "result".
             bool isFollowUpRejected =
                 outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
             if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)

@@ -24,8 +24,8 @@ public sealed record WorkerOptions
     public string Name { get; init; } = $"{Environment.MachineName}-{Environment.ProcessId}";
 
     /// <summary>
-    /// Whether to stop when no job is ready or running. The worker waits for jobs that are held back by a limit, but not for jobs
-    /// in a paused queue.
+    /// Whether to stop when no job is ready or running. The worker waits for jobs that are held back by a rate or concurrency
+    /// limit, but not for jobs in a paused queue.
     /// </summary>
     public bool StopWhenEmpty { get; init; }
 

@@ -29,16 +29,21 @@ public sealed class Effects
     public bool RoleChanged { get; internal set; }
 
     /// <summary>
-    /// Whether the effective membership changed, so that connections and expected incarnations must be updated.
+    /// Whether the effective membership (the latest one in the log) changed. The runtime must then update its connections, and
+    /// the incarnation (data directory id) that it expects from each peer.
     /// </summary>
     public bool MembershipChanged { get; internal set; }
 
-    /// <summary>A checkpoint to fetch, or null. Repeated offers are merged into the latest one.</summary>
+    /// <summary>
+    /// A checkpoint that this node must fetch to catch up, or null. If the leader offers several before the runtime reads this
+    /// value, only the latest is kept.
+    /// </summary>
     public CheckpointNeeded? Checkpoint { get; internal set; }
 
     /// <summary>
-    /// Set if the stored log does not continue from the checkpoint, because the checkpoint was received from a peer or a crash
-    /// interrupted its installation. The log must restart after this entry before <see cref="EntriesToWrite"/> are appended.
+    /// If set, the runtime must discard the stored log and restart it after this entry, before it appends
+    /// <see cref="EntriesToWrite"/>. This happens when the stored log does not continue from the checkpoint, because the
+    /// checkpoint was received from a peer or a crash interrupted its installation.
     /// </summary>
     public (LogIndex Index, Term Term)? LogRestart { get; internal set; }
 
@@ -60,7 +65,10 @@ public sealed class Effects
         && Checkpoint is null
         && LogRestart is null;
 
-    /// <summary>The number of times the effects were drained. Messages added in an earlier generation have been sent.</summary>
+    /// <summary>
+    /// The number of times that the runtime has processed and cleared these effects. A message that was added when this number
+    /// was lower has already been sent.
+    /// </summary>
     internal ulong Generation { get; private set; }
 
     /// <summary>Resets the effects after the runtime has drained them.</summary>

@@ -66,7 +66,8 @@ internal sealed class Elections
 
     /// <summary>
     /// Whether the node may campaign and vote for any candidate that is at least as up to date. This requires that the membership
-    /// lists its incarnation, its hard state is intact, and it is not missing entries that it once held.
+    /// lists the node with its current incarnation (data directory id), its stored term and vote are intact, and it is not
+    /// missing entries that it once held.
     /// </summary>
     public bool CanVote => !_hardStateLost && !IsLogIncomplete && _state.IsMember;
 
@@ -84,7 +85,8 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// Whether both copies of the hard state were corrupt, in which case this incarnation must not participate.
+    /// Whether both on-disk copies of the term and vote were corrupt. The node could then vote twice in a term, so it must not
+    /// participate under its current incarnation (the identity of its data directory).
     /// </summary>
     public bool HardStateLost => _hardStateLost;
 

@@ -65,8 +65,8 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
     }
 
     /// <summary>
-    /// Returns the most up-to-date voter that has responded recently, preferring voters that are fit to lead. Returns none if no
-    /// voter has responded.
+    /// Chooses the next leader: the most up-to-date voter that has responded recently, preferring voters that have reported no
+    /// problem such as a stalled or full disk. Returns <c>NodeId.None</c> if no voter has responded.
     /// </summary>
     public NodeId BestSuccessor()
     {

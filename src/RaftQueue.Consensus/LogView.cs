@@ -19,7 +19,8 @@ internal sealed class LogView
         CheckpointIndex = start.CheckpointIndex;
         CheckpointTerm = start.CheckpointTerm;
         bool empty = stored.LastIndex < CheckpointIndex || stored.LastIndex < stored.FirstIndex;
-        // A gap can also precede an empty log, if the log restarted after an acknowledged checkpoint that has since been lost.
+        // Entries are missing if the log starts later than right after the checkpoint. This can happen even to an empty log, if
+        // it was restarted after a newer checkpoint that this node acknowledged and has since lost.
         bool hasGap = stored.FirstIndex > CheckpointIndex.Next;
         // A crash between receiving a checkpoint and restarting the log leaves a tail that conflicts with committed entries.
         bool diverged =

@@ -59,7 +59,8 @@ public sealed class Message
     public Term HintTerm { get; init; }
 
     /// <summary>
-    /// In a Vote, marks a leadership transfer, which overrides leader stickiness. In a HeartbeatReply, requests a checkpoint.
+    /// In a Vote, marks a leadership transfer, so that the receiver considers the request even if it has a live leader. In a
+    /// HeartbeatReply, asks the leader to start a new checkpoint.
     /// </summary>
     public bool Force { get; init; }
 
@@ -88,10 +89,11 @@ public sealed class Message
     public long WallUnixMs { get; set; }
 
     /// <summary>
-    /// The sender's incarnation, which the receiver copies from the frame header. It must be set for replies: a reply from an
-    /// incarnation that is not in the membership is ignored, because a blank node could otherwise act as the voter that it
-    /// replaced. Requests are accepted from any incarnation, because a lagging node's membership may not list the current
-    /// leader's. None means that the incarnation was already checked.
+    /// The sender's incarnation: the random id of its data directory, which changes if the directory is wiped. The receiver
+    /// copies it from the frame header. It must be set for replies: a reply from an incarnation that is not in the membership is
+    /// ignored, because a wiped node could otherwise act as the voter that it replaced. Requests are accepted from any
+    /// incarnation, because a lagging node's membership may not list the current leader's. None means that the incarnation was
+    /// already checked.
     /// </summary>
     public Incarnation FromIncarnation { get; set; }
 }

@@ -94,10 +94,12 @@ internal sealed class Messages(NodeState state)
             }
         );
 
-    /// <summary>Discards the held messages when a new term starts.</summary>
+    /// <summary>
+    /// Discards the messages that are waiting for the term or vote to become durable. Called when a new term starts.
+    /// </summary>
     public void DropHeld() => _held.Clear();
 
-    /// <summary>Sends the held messages whose state has become durable.</summary>
+    /// <summary>Sends the messages that were held back until a term or vote became durable, if it now is.</summary>
     public void ReleaseHeld()
     {
         int kept = 0;

@@ -50,8 +50,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public bool LacksState { get; set; }
 
     /// <summary>
-    /// How long the apply loop has been stalled, or 0 if it is progressing or idle. While <see cref="LacksState"/> is true, this
-    /// is a fixed long stall, because the node cannot apply entries.
+    /// How long the loop that applies committed entries has been stalled, or 0 if it is progressing or idle. A node that is still
+    /// fetching its state machine from a peer (<see cref="LacksState"/>) cannot apply entries, so it reports a fixed, long stall.
     /// </summary>
     public long ApplyStuckMs =>
         LacksState ? LacksStateTimeouts * Options.ElectionTimeoutMs
@@ -70,18 +70,23 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public bool IsUnfit { get; set; }
 
     /// <summary>
-    /// Whether this node asks the leader for a checkpoint to be taken. See <see cref="RaftNode.WantsCheckpoint"/>.
+    /// Whether this node asks the leader to start a new checkpoint, which may shrink its oversized checkpoint file. See
+    /// <see cref="RaftNode.WantsCheckpoint"/>.
     /// </summary>
     public bool WantsCheckpoint { get; set; }
 
     public MembershipRecord? Members => Membership.Current;
 
     /// <summary>
-    /// Whether this node has a log entry, or a checkpoint that is not from a backup. See <see cref="RaftNode.IsBootstrapped"/>.
+    /// Whether this node knows that the cluster has been initialized: it has a log entry, or a checkpoint that was not restored
+    /// from a backup. See <see cref="RaftNode.IsBootstrapped"/>.
     /// </summary>
     public bool IsBootstrapped => Log.LastIndex > Log.CheckpointIndex || Membership.CurrentIndex.Value > 0;
 
-    /// <summary>Whether this incarnation of the node counts toward quorums.</summary>
+    /// <summary>
+    /// Whether this node counts toward quorums: the membership lists it as a voter with its current incarnation (data directory
+    /// id).
+    /// </summary>
     public bool IsVoter => IsVoterIn(Members);
 
     /// <summary>
@@ -92,7 +97,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public bool MayLead => IsVoter || (Membership.CurrentIndex > CommitIndex && IsVoterIn(Membership.Previous));
 
     /// <summary>
-    /// Whether this incarnation is a member, or was one before an uncommitted membership change. See <see cref="MayLead"/>.
+    /// Whether the membership lists this node with its current incarnation (data directory id), or did so before a change that is
+    /// not yet committed. <see cref="MayLead"/> explains why the earlier membership counts.
     /// </summary>
     public bool IsMember => IsMemberOf(Members) || (Membership.CurrentIndex > CommitIndex && IsMemberOf(Membership.Previous));
 

@@ -18,8 +18,8 @@ public enum ProposeResult
     Full,
 
     /// <summary>
-    /// The entry holds a membership other than <c>RaftNode.WantsMembership</c>, or it holds commands and the log does not have
-    /// its initial membership yet.
+    /// The entry is not allowed now. Either it holds a membership other than the next one that the Raft node requested
+    /// (<c>RaftNode.WantsMembership</c>), or it holds commands although the log does not have its initial membership yet.
     /// </summary>
     NotWanted,
 }

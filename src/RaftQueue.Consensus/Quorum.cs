@@ -12,7 +12,8 @@ internal enum VoteTally
 
 /// <summary>
 /// Quorum calculations, which always cover all voters and not only those that replied. A joint membership requires a majority of
-/// both halves (Raft thesis 4.3). An outgoing voter that was replaced by a new incarnation never counts toward a majority.
+/// both the old and the new voters (Raft thesis 4.3). An old voter that lost its data and rejoined with a new identity
+/// (incarnation) never counts toward a majority.
 /// </summary>
 internal static class Quorum
 {

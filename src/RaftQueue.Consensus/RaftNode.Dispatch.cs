@@ -24,7 +24,8 @@ public sealed partial class RaftNode
         if (!counted || message.FromIncarnation.IsNone)
             return true;
 
-        // Only replies that count toward a quorum are checked, because a lagging node may not know the leader's incarnation yet.
+        // The sender must have the incarnation (data directory id) that the membership lists. Only replies that count toward a
+        // quorum are checked, because a lagging node may not know the leader's incarnation yet.
         return Membership?.Find(message.From) is not { } member || member.Incarnation == message.FromIncarnation;
     }
 

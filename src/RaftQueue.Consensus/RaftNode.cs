@@ -167,7 +167,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Set by the caller if this node would benefit from a checkpoint. Heartbeat replies report this to the leader.
+    /// Set by the caller if a new checkpoint may shrink this node's oversized checkpoint file. Heartbeat replies report this to
+    /// the leader, which decides when checkpoints are taken.
     /// </summary>
     public bool WantsCheckpoint
     {
@@ -175,12 +176,15 @@ public sealed partial class RaftNode
         set => _state.WantsCheckpoint = value;
     }
 
-    /// <summary>On a leader, whether this node or any responsive peer wants a checkpoint.</summary>
+    /// <summary>
+    /// On a leader, whether this node or any responsive peer has asked for a new checkpoint in order to shrink its checkpoint
+    /// file.
+    /// </summary>
     public bool IsCheckpointWanted => _state.WantsCheckpoint || _replication.IsCheckpointWanted();
 
     /// <summary>
-    /// False on a leader if only a minority of voters have disk space. New work would then use up the space that is reserved for
-    /// finishing jobs.
+    /// Whether a majority of the voters have disk space for new work. On a leader, false means that new work would use up the
+    /// space that is reserved for finishing existing jobs.
     /// </summary>
     public bool HasCapacity => _replication.HasCapacity();
 
@@ -412,8 +416,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Bootstraps a new cluster after every configured member has reported that it is blank. <paramref name="initial"/> is
-    /// provisional until the first log entry records it. Ignored if the node already has an entry or a membership.
+    /// Bootstraps a new cluster after every configured member has reported that it has no data. The <paramref name="initial"/>
+    /// membership is provisional until the first log entry records it. Ignored if the node already has an entry or a membership.
     /// </summary>
     public void Bootstrap(MembershipRecord initial, long nowMs)
     {

@@ -9,8 +9,8 @@ namespace RaftQueue.Consensus;
 public sealed record RaftStart
 {
     /// <summary>
-    /// The stored hard state, or the default value on a new node. Null if both copies are corrupt: the node has then lost its
-    /// term and vote, and must not participate until the leader swaps in a new incarnation.
+    /// The stored term and vote, or the default value on a new node. Null if both on-disk copies are corrupt. The node must then
+    /// not participate until it has a new incarnation (data directory id) and the leader has put that into the membership.
     /// </summary>
     public HardState? HardState { get; init; } = default(HardState);
 

@@ -27,7 +27,7 @@ internal sealed class Reads(NodeState state)
         Confirmed = 0;
     }
 
-    /// <summary>Allocates the number of the round that the caller is about to broadcast.</summary>
+    /// <summary>Allocates the number of the heartbeat round that the caller is about to broadcast.</summary>
     public ulong NextRound()
     {
         _roundGeneration = state.Effects.Generation;
@@ -35,8 +35,8 @@ internal sealed class Reads(NodeState state)
     }
 
     /// <summary>
-    /// Queues a read for a round that has not been sent yet. Returns true if the caller must broadcast that round now. While an
-    /// unconfirmed round is in flight, the next round waits for it.
+    /// Queues a read until a heartbeat round that has not been sent yet confirms leadership. Returns true if the caller must
+    /// broadcast that round now. While an unconfirmed round is in flight, the next round waits for it.
     /// </summary>
     public bool Add(ulong context)
     {

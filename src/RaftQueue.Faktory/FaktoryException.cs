@@ -15,7 +15,9 @@ internal sealed class FaktoryException(string message) : Exception(message)
             throw new FaktoryException(error);
     }
 
-    /// <summary>Returns the error message for an outcome, or null if the command succeeded.</summary>
+    /// <summary>
+    /// Returns the error message to send to the Faktory client for a command's outcome, or null if the command succeeded.
+    /// </summary>
     public static string? ErrorOf(in CommandOutcome outcome) =>
         outcome switch
         {

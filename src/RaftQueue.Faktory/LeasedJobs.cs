@@ -53,7 +53,8 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
         var query = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
         foreach (ShardId shard in requests.Node.Shards)
         {
-            // Listings use the locally applied state, so first wait until that state includes the lease.
+            // Job listings read this node's own state, which may lag. A linearizable read first ensures that it includes the
+            // lease.
             ReadOutcome read = await requests
                 .ReadAsync(
                     () => requests.Node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true),

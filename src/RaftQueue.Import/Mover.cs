@@ -13,7 +13,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 {
     private const int BatchJobs = 500;
     private const int MaxReasons = 10;
-    private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // The same retention as Sidekiq.
+    private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // Sidekiq retains dead jobs for the same time.
 
     private readonly SortedDictionary<string, QueueTally> _tallies = new(StringComparer.Ordinal);
     private long _seen;
@@ -97,7 +97,8 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
 
     private static void Skip(QueueTally tally, SourceJob job, string reason)
     {
-        // Some reasons include the size of the job, so cap the number of distinct reasons to keep the report short.
+        // Some reasons for skipping a job include its size and so differ for each job. Cap the number of distinct reasons to keep
+        // the report short.
         if (tally.Skipped.Count >= MaxReasons && !tally.Skipped.ContainsKey(reason))
             reason = "has another problem";
         SkippedJobs others = tally.Skipped.TryGetValue(reason, out SkippedJobs known) ? known : new SkippedJobs(0, job.Id);
@@ -232,7 +233,8 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
                 ),
             ];
 
-        // Read the counter and the entries in one transaction, so that the sequence numbers match the entries.
+        // An entry's sequence number is the count of removed entries plus its list position. Read the counter and the list in one
+        // transaction, so that they are consistent.
         ITransaction transaction = redis.CreateTransaction();
         Task<RedisValue> removed = transaction.StringGetAsync(counter);
         Task<RedisValue[]> values = transaction.ListRangeAsync(collection.Key, skipped, last);

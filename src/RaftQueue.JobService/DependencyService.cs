@@ -32,7 +32,10 @@ public sealed class DependencyService(Node node)
         return null;
     }
 
-    /// <summary>Reads one page of a job's dependencies, as <see cref="JobStore.TryWriteDependencies"/> writes it.</summary>
+    /// <summary>
+    /// Reads up to <c>maxRows</c> of a job's dependencies, starting at index <c>first</c>. The result is encoded by
+    /// <see cref="JobStore.TryWriteDependencies"/> and includes the total number of dependencies.
+    /// </summary>
     public ValueTask<ReadOutcome> ReadAsync(JobId job, int first, int maxRows, ReadConsistency consistency) =>
         node.ReadAsync(job.Shard, consistency, (job, first, maxRows), static (store, page, into) =>
             store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into))

@@ -43,7 +43,10 @@ public sealed class LimitService(Node node)
     public static ReadOutcome[] Combine(ReadOutcome[] reads) =>
         [reads[0] with { Result = Sum(reads.Select(read => read.Result)) }];
 
-    /// <summary>Returns the <see cref="LimitView"/> of a limit that every shard has just set.</summary>
+    /// <summary>
+    /// Returns a limit's settings and its running jobs across all shards, as an encoded <see cref="LimitView"/>. They are taken
+    /// from each shard's result of the command that set the limit.
+    /// </summary>
     public static byte[] ViewAfterPut(ShardOutcomes outcomes) =>
         Sum(
             outcomes.Decided.Select(static outcome =>

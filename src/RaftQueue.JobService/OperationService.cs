@@ -22,7 +22,10 @@ public sealed class OperationService(Node node)
                 .ConfigureAwait(false)
         );
 
-    /// <summary>Returns the id of an operation that all shards have started.</summary>
+    /// <summary>
+    /// Returns the client-facing id of a purge, redrive or bulk change, which combines the ids that each shard assigned when it
+    /// started its part.
+    /// </summary>
     public static OperationName NameOf(ShardOutcomes started) =>
         new([
             .. started.Decided.Select(static outcome =>

@@ -18,8 +18,8 @@ public sealed class ApplyOutput : IDisposable
     internal const int MaxAwaitedBytes = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The size of the encoded results beyond which the stored result of a repeated idempotency key is no longer returned. Such a
-    /// request gets an unknown outcome, and receives its result when it is retried.
+    /// Once the encoded results reach this size, requests that repeat an idempotency key no longer get their stored result. Such
+    /// a request is reported as having an unknown outcome, and receives its result when it is retried.
     /// </summary>
     internal const int MaxReplayedBytes = 16 * 1024 * 1024;
 
@@ -29,15 +29,16 @@ public sealed class ApplyOutput : IDisposable
     internal const int OwnArrayBytes = 16 * 1024;
 
     /// <summary>
-    /// Buffers that grew beyond this size are not retained for reuse, because each shard of a node has several.
+    /// Buffers that grew beyond this size are not kept for reuse. Each shard on a node has several buffers, so large ones would
+    /// add up to a lot of memory.
     /// </summary>
     public const int MaxRetainedBytes = 128 * 1024;
 
     private long _largeResultBytes;
 
     /// <summary>
-    /// This node's incarnation. Results are only encoded for commands that were submitted on this node, because only those have a
-    /// caller waiting here.
+    /// Identifies the current run of this node's process, to recognize the commands that were submitted here. Results are encoded
+    /// only for those commands, because only they have a caller waiting on this node.
     /// </summary>
     public Incarnation Local { get; set; }
 
@@ -60,14 +61,14 @@ public sealed class ApplyOutput : IDisposable
     public List<GrantOutcome> Grants { get; } = [];
 
     /// <summary>
-    /// The queues whose waiting lease requests should be woken, because a job became ready or was scheduled soon enough for a
-    /// request with <c>pullAheadMs</c>. Each appears at most once until <see cref="Clear"/>. The arrays belong to the store and
-    /// must not be modified.
+    /// The queues whose waiting lease requests should be woken, because a job became ready or is due soon enough for a request
+    /// that accepts jobs early (<c>pullAheadMs</c>). Each queue appears at most once until <see cref="Clear"/>. The arrays belong
+    /// to the store and must not be modified.
     /// </summary>
     public List<byte[]> QueueWakes { get; } = [];
 
     /// <summary>
-    /// The jobs that were created, in order, for callers that follow the entire log. Null if they are not needed.
+    /// The ids of the jobs that the applied entries created, in order. They are collected only if the caller supplies a list.
     /// </summary>
     public List<JobId>? Created { get; init; }
 
@@ -86,7 +87,10 @@ public sealed class ApplyOutput : IDisposable
     /// </summary>
     public List<(byte[] Queue, long Milliseconds)> Waited { get; } = [];
 
-    /// <summary>The duration of each attempt that ended, in ms, excluding released attempts.</summary>
+    /// <summary>
+    /// The queue name and duration, in ms, of each attempt that ended. Attempts in which the worker released the job back to the
+    /// queue are excluded.
+    /// </summary>
     public List<(byte[] Queue, long Milliseconds)> Ran { get; } = [];
 
     /// <summary>Returns whether a local reader is waiting for a job to finish. Null if there are no such readers.</summary>

@@ -91,7 +91,8 @@ public ref struct JobFilter
     internal readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
 
     /// <summary>
-    /// Returns whether the job's fixed-size record matches. The caller must compare the queue, because it knows the queue's page.
+    /// Checks the criteria that need only the job's fixed-size record: state, enqueue time and retry status. The caller must
+    /// check the queue, because the record identifies it by page number instead of by name.
     /// </summary>
     internal readonly bool Matches(in JobRecord job) =>
         AllowsState(job.State)

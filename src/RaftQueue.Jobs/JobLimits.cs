@@ -45,7 +45,10 @@ public static class JobLimits
     /// <summary>The maximum total size of the dependency results that are returned with a job.</summary>
     public const int MaxDependencyResultBytes = 8 << 20;
 
-    /// <summary>How long a shard keeps the outcome of a job for a dependent that is being enqueued in another shard.</summary>
+    /// <summary>
+    /// How long a shard keeps a job's outcome after another shard announces that it will enqueue a job that depends on it. This
+    /// gives the other shard time to subscribe to the outcome.
+    /// </summary>
     public const long DependencyHoldMs = 300_000;
 
     /// <summary>The maximum number of named limits per job.</summary>
@@ -57,7 +60,7 @@ public static class JobLimits
     public const int MaxQueuesPerLease = 1_000;
     public const int MaxJobsPerLease = 10_000;
 
-    /// <summary>The maximum number of jobs in a batch, or of tokens in a call.</summary>
+    /// <summary>The maximum number of jobs in one batch enqueue, or of lease tokens in one command such as an ack.</summary>
     public const int MaxRowsPerCommand = 100_000;
 
     /// <summary>
@@ -80,7 +83,10 @@ public static class JobLimits
     /// <summary>The number of upcoming run times stored per schedule. The leader adds more when half of them remain.</summary>
     public const int KnownScheduleTimes = 16;
 
-    /// <summary>A scheduled run that is later than this counts as missed.</summary>
+    /// <summary>
+    /// A run of a recurring schedule counts as missed if it is overdue by more than this. The schedule's missed-run policy then
+    /// determines whether it is skipped.
+    /// </summary>
     public const long MissedScheduleMs = 60_000;
 
     /// <summary>

@@ -18,11 +18,15 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
 {
     private const int MaxBatchSize = 100;
     private const int MaxConcurrentReads = 16;
-    private const int MaxBufferedEvents = 1_000_000; // large enough that a long catch-up does not cause another gap
+
+    // Large enough to keep reading events during a long republish of all retained jobs. Otherwise the relay would miss events
+    // again and have to start over.
+    private const int MaxBufferedEvents = 1_000_000;
     private const int PositionEveryMs = 1_000;
 
     /// <summary>
-    /// The pause between partial batches, which lets events that arrive close together share one position record.
+    /// The pause after a batch that was not full. Events that arrive close together are then published as one batch, so the
+    /// position in the event stream is saved to Kafka only once for them.
     /// </summary>
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(200);
 
@@ -78,7 +82,8 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
             long position = 0;
             await foreach (JobEvent jobEvent in client.WatchAsync(after: after, cancellationToken: cancellationToken))
             {
-                // Irrelevant events only advance the saved position, so one per second is enough.
+                // Events that are not published serve only to advance the saved position in the event stream, so passing on one
+                // per second is enough.
                 if (!jobEvent.IsGap && !IsWanted(jobEvent) && Environment.TickCount64 - position < PositionEveryMs)
                     continue;
                 position = Environment.TickCount64;
@@ -119,8 +124,10 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         return JobRecord.Of(ended);
     }
 
-    /// <summary>Publishes all finished jobs that the cluster still retains.</summary>
-    /// <param name="knownUntil">The time of the last event before the gap, or null if it is unknown.</param>
+    /// <summary>
+    /// Publishes all finished jobs that the cluster still retains, to make up for events that were missed in the event stream.
+    /// </summary>
+    /// <param name="knownUntil">The time of the last event received before the missed ones, or null if it is unknown.</param>
     private async Task SendRetainedJobsAsync(DateTimeOffset? knownUntil, CancellationToken cancellationToken)
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;

@@ -41,7 +41,10 @@ internal sealed record JobRecord(string Job, string Queue, string State, string?
 
     public static string StateOf(JobEvent ended) => ended.To!.Value.ToString().ToLowerInvariant();
 
-    /// <summary>Returns the same record without the job's content.</summary>
+    /// <summary>
+    /// Returns a copy of the record that keeps only the job's id, queue, state, version and finish time, for a job that is too
+    /// large for the topic.
+    /// </summary>
     public JobRecord WithoutContent()
     {
         using JsonDocument job = JsonDocument.Parse(Value, new JsonDocumentOptions { MaxDepth = MaxDepth });

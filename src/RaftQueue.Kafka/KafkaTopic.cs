@@ -40,10 +40,12 @@ internal sealed class KafkaTopic : IDisposable
             MaxInFlight = 1,
             MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
         };
-        config.Partitioner ??= Confluent.Kafka.Partitioner.Murmur2Random; // matches the Java client
+        // assigns keys to the same partitions as Kafka's Java client
+        config.Partitioner ??= Confluent.Kafka.Partitioner.Murmur2Random;
         // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
         config.MessageMaxBytes ??= 100_000_000;
-        config.BatchSize ??= 100_000; // a broker rejects an oversized batch as a whole
+        // keep batches small, because a broker rejects all records of a batch that exceeds its size limit
+        config.BatchSize ??= 100_000;
         _producer = new ProducerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
     }
 
@@ -54,8 +56,8 @@ internal sealed class KafkaTopic : IDisposable
     }
 
     /// <summary>
-    /// Reads the position that <see cref="SavePosition"/> saved last. Returns null if there is none or it belongs to another
-    /// relay.
+    /// Reads the position in the cluster's event stream that <see cref="SavePosition"/> saved last. Returns null if there is
+    /// none, or if it was saved for another cluster or set of queues (identified by <c>relay</c>).
     /// </summary>
     /// <exception cref="KafkaException">The position topic cannot be read.</exception>
     public async Task<(string Event, DateTimeOffset At)?> FindPositionAsync(string relay, CancellationToken cancellationToken)
@@ -88,8 +90,8 @@ internal sealed class KafkaTopic : IDisposable
     }
 
     /// <summary>
-    /// Saves the event and time up to which all finished jobs are confirmed. If this record is lost, some jobs are published
-    /// again.
+    /// Saves the position in the cluster's event stream, and its time, up to which Kafka has stored all finished jobs. A restart
+    /// resumes from there, so if this record is lost, some jobs are published again.
     /// </summary>
     public void SavePosition(string relay, string afterEvent, DateTimeOffset at) =>
         Produce(
@@ -215,7 +217,8 @@ internal sealed class KafkaTopic : IDisposable
         if (error.Code != ErrorCode.Local_AllBrokersDown)
             _lastError = error.Reason;
         if (error.IsFatal)
-            _rejection ??= error; // Keep this error as the cause, because the pending records then fail without naming it.
+            // Remember the fatal error, because the pending records now fail with errors that do not name the cause.
+            _rejection ??= error;
     }
 
     /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>

@@ -25,8 +25,8 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The maximum time spent sending rows between two database calls. It lets the database use a short idle timeout to detect a
-    /// dead relay and release its lock.
+    /// The maximum time that the relay spends sending rows to the cluster between two database calls. Because a live relay is
+    /// never idle for longer, the database can use a short idle timeout to detect a dead relay and release its lock.
     /// </summary>
     private static readonly TimeSpan MaxRoundDuration = TimeSpan.FromSeconds(10);
 

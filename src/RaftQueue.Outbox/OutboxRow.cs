@@ -29,7 +29,7 @@ internal sealed class OutboxRow
         Id = id;
         Key = "outbox:" + key;
         Queue = queue;
-        // The queue name becomes a URL path segment, and URL normalization would remove these.
+        // The queue name becomes a URL path segment, and URL normalization would remove an empty, "." or ".." segment.
         if (queue is "" or "." or "..")
             RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
         try
@@ -53,7 +53,10 @@ internal sealed class OutboxRow
     /// <summary>The job's JSON as it is sent to the cluster.</summary>
     public byte[] Json { get; } = [];
 
-    /// <summary>Whether the job has its own <c>unique</c> option, in which case the relay cannot add one.</summary>
+    /// <summary>
+    /// Whether the application set the job's <c>unique</c> option. The relay normally adds that option to deduplicate a row that
+    /// is sent twice; for such a job it uses an idempotency key instead.
+    /// </summary>
     public bool HasOwnUnique { get; private set; }
 
     /// <summary>Whether the cluster has accepted the job.</summary>
@@ -63,7 +66,8 @@ internal sealed class OutboxRow
     public string? RejectionReason { get; set; }
 
     /// <summary>
-    /// Whether the property at the reader's position is a <c>ref</c>, or a <c>dependsOn</c> that contains a reference.
+    /// Returns whether the JSON property at the reader's position names the job for other jobs in the same request (<c>ref</c>),
+    /// or refers to such a name (a <c>#name</c> in <c>dependsOn</c>).
     /// </summary>
     private static bool UsesRefs(Utf8JsonReader reader)
     {
@@ -81,7 +85,10 @@ internal sealed class OutboxRow
         return false;
     }
 
-    /// <summary>Returns the job with the relay's <c>unique</c> option added, unless it has its own.</summary>
+    /// <summary>
+    /// Returns the job with a <c>unique</c> option added, so that the cluster deduplicates the row if it is sent twice. A job
+    /// that already has this option keeps its own.
+    /// </summary>
     /// <exception cref="JsonException">The job is not a JSON object.</exception>
     private byte[] WithUnique(byte[] job)
     {

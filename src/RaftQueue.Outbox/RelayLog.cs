@@ -54,7 +54,10 @@ internal sealed class RelayLog(ILogger logger)
             logger.LogInformation("{Resource} can be used again.", what);
     }
 
-    /// <summary>Records the lag. A high lag is logged again every minute while it keeps growing.</summary>
+    /// <summary>
+    /// Records the age of the oldest outbox row as a metric. A high value is logged as a warning, which is repeated every minute
+    /// while the value keeps growing.
+    /// </summary>
     public void Lag(string database, TimeSpan lag)
     {
         LagGauge.Record(Math.Max(0, lag.TotalSeconds), new KeyValuePair<string, object?>("db.namespace", database));

@@ -86,7 +86,8 @@ internal sealed class RowSender(RaftQueueClient client)
     {
         foreach (RequestError error in rejection.Errors)
         {
-            string[] segments = error.Pointer.Split('/', 4); // For example, /jobs/3/delayMs.
+            // The pointer locates the invalid field. For example, /jobs/3/delayMs refers to the row at index 3.
+            string[] segments = error.Pointer.Split('/', 4);
             if (
                 segments.Length < 3
                 || segments[1] != "jobs"

@@ -3,17 +3,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// A snapshot of the pages that changed between two freezes. The apply loop creates it in constant time, and the checkpoint loop
-/// reads it. It is finished by exactly one commit or <see cref="Abort"/>.
+/// A snapshot of the state pages that changed since the previous snapshot, from which a checkpoint is written. Taking one is
+/// called a freeze. The apply loop creates it in constant time, and the checkpoint loop reads it. It is finished by exactly one
+/// commit or <see cref="Abort"/>.
 /// </summary>
 /// <remarks>
-/// A frozen page is in one of three locations: in the frame that its entry names; in a frame that was handed over to the
-/// checkpoint, because the page has since been written or freed; or in the file, because it was evicted. Until the writer has
-/// copied a page (see <see cref="CopiedThrough"/>), the apply loop changes its location only while holding <see cref="Gate"/>.
+/// A page of the snapshot is in one of three locations: in its usual frame (memory buffer); in a frame that was handed over to
+/// the checkpoint, because the page has since been written or freed; or in the file, because it was evicted. Until the checkpoint
+/// writer has copied a page (see <see cref="CopiedThrough"/>), the apply loop changes its location only while holding
+/// <see cref="Gate"/>.
 /// </remarks>
 public sealed class FrozenPages
 {
-    private readonly FrameChain _copied = new(); // frames that this checkpoint owned and the writer has finished copying
+    // page buffers that were kept only for this checkpoint and can be reused, now that the checkpoint writer has copied them
+    private readonly FrameChain _copied = new();
     private readonly PageEntries _entries;
     private readonly nint[] _chunks;
     private readonly BufferPool _pool;
@@ -38,10 +41,10 @@ public sealed class FrozenPages
 
     public CheckpointInfo Info { get; }
 
-    /// <summary>The number of pages changed or freed since the previous freeze.</summary>
+    /// <summary>The number of pages changed or freed between the previous snapshot and this one.</summary>
     public int ChangedPages => Changed.Count + Freed.Count;
 
-    /// <summary>The number of pages in the whole state at the time of the freeze.</summary>
+    /// <summary>The number of pages in the whole state, changed or not, when this snapshot was taken.</summary>
     public int AllocatedPages { get; }
 
     /// <summary>The number of changed pages that are not in the file yet.</summary>
@@ -62,7 +65,9 @@ public sealed class FrozenPages
     /// <summary>The file that holds evicted pages, or null if there is none.</summary>
     internal CheckpointFile? File { get; }
 
-    /// <summary>Tracks which slots of <see cref="File"/> the page store uses, or null if there is no file.</summary>
+    /// <summary>
+    /// Tracks which 4 KiB slots of <see cref="File"/> hold the page store's evicted pages, or null if there is no file.
+    /// </summary>
     internal StoreSlots? Slots { get; }
 
     /// <summary>The page table after the changes. It is set on commit.</summary>
@@ -70,7 +75,10 @@ public sealed class FrozenPages
 
     internal FrozenState State => _state;
 
-    /// <summary>Held while a frozen page changes its location and while the writer copies a page, but never during I/O.</summary>
+    /// <summary>
+    /// The lock that keeps the apply loop from moving a page of this snapshot, to another buffer or to the file, while the
+    /// checkpoint writer copies it. It is never held during I/O.
+    /// </summary>
     internal Lock Gate { get; } = new();
 
     /// <summary>
@@ -79,19 +87,24 @@ public sealed class FrozenPages
     /// </summary>
     internal uint CopiedThrough => Volatile.Read(ref _copiedThrough);
 
-    /// <summary>The changed pages that existed at the time of the freeze. The set is immutable.</summary>
+    /// <summary>
+    /// The pages that changed since the previous snapshot and still existed when this one was taken. The set is immutable.
+    /// </summary>
     internal PageSet Changed { get; }
 
-    /// <summary>The pages that were freed between the previous freeze and this one. The set is immutable.</summary>
+    /// <summary>The pages that were freed between the previous snapshot and this one. The set is immutable.</summary>
     internal PageSet Freed { get; }
 
     /// <summary>
-    /// The frames that preserve the frozen content of pages that were modified or freed after the freeze, until the checkpoint
-    /// writer copies them. Guarded by <see cref="Gate"/> while the snapshot is open.
+    /// The frames (page buffers) that preserve the old content of pages modified or freed after this snapshot was taken, until
+    /// the checkpoint writer copies them. Guarded by <see cref="Gate"/> until the snapshot is committed or aborted.
     /// </summary>
     internal PageFrames HandedOver { get; private set; } = new();
 
-    /// <summary>The file locations of frozen pages. Guarded by <see cref="Gate"/> while the snapshot is open.</summary>
+    /// <summary>
+    /// The file locations of this snapshot's pages that have already been written. Guarded by <see cref="Gate"/> until the
+    /// snapshot is committed or aborted.
+    /// </summary>
     internal PageLocations Locations { get; }
 
     /// <summary>
@@ -105,7 +118,10 @@ public sealed class FrozenPages
             _pool.Return(_copied);
     }
 
-    /// <summary>Detaches the handed-over frames that the writer of an aborted checkpoint did not copy.</summary>
+    /// <summary>
+    /// After an abort, removes and returns the frames (page buffers) that were kept only for this checkpoint and never copied, so
+    /// that the caller can free them.
+    /// </summary>
     internal PageFrames TakeHandedOver()
     {
         Invariant.That(_state == FrozenState.Aborted, "handed-over frames are reclaimed only after the checkpoint is aborted");
@@ -115,7 +131,8 @@ public sealed class FrozenPages
     }
 
     /// <summary>
-    /// Aborts the checkpoint, so that the next freeze includes these changes again. Any single thread may call this.
+    /// Aborts the checkpoint, so that the next checkpoint's snapshot includes these changes again. Any thread may call this, but
+    /// only once.
     /// </summary>
     public void Abort()
     {
@@ -158,8 +175,8 @@ public sealed class FrozenPages
     }
 
     /// <summary>
-    /// Copies a page as it was at the time of the freeze. If the page has since been written to the file, returns false and its
-    /// location instead. Pages must be requested in ascending order.
+    /// Copies a page as it was when the snapshot was taken. If that version has already been written to the file, returns false
+    /// and its location instead. Pages must be requested in ascending order.
     /// </summary>
     internal unsafe bool TryCopy(uint page, Span<byte> destination, out TableEntry location)
     {
@@ -219,7 +236,7 @@ public sealed class FrozenPages
     {
         Invariant.That(_state == FrozenState.Open, "a frozen snapshot is finished only once");
         CommittedTable = table;
-        BaseTable = null; // a remaining reference to this snapshot must not keep the old table alive
+        BaseTable = null; // lets the old page table be garbage collected even if this snapshot is still referenced
         _state = FrozenState.Committed;
     }
 }

@@ -18,8 +18,8 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Resident = 1UL << 25;
 
     /// <summary>
-    /// For a page that changed since the last freeze, its current content is also in the file, among the evicted pages. The flag
-    /// has no meaning for other pages.
+    /// Set if a dirty page's current content has also been written to the file, so that it can be evicted without another write.
+    /// The flag has no meaning for pages that have not changed since the last checkpoint snapshot.
     /// </summary>
     public const ulong Saved = 1UL << 26;
 
@@ -32,8 +32,8 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong UseOne = 1UL << 27;
 
     /// <summary>
-    /// The tag of the <see cref="WriteBehindBatch"/> that is writing a copy of the page, or 0. It is cleared as soon as the page
-    /// changes.
+    /// The bits that identify the <see cref="WriteBehindBatch"/> that is writing a copy of the page to disk in the background, or
+    /// 0 for none. They are cleared as soon as the page changes, which marks that copy as stale.
     /// </summary>
     public const ulong BatchTagMask = 7UL << BatchTagShift;
 
@@ -46,7 +46,8 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Pins = ~(WritePin - 1);
     public const ulong WritePins = Pins & ~ReadPins;
 
-    private const uint MaxGrowth = 1 << 16; // 512 KiB to zero per growth step
+    // the most entries added at a time, which limits the memory to zero in one step to 512 KiB
+    private const uint MaxGrowth = 1 << 16;
 
     ~PageEntries() => NativeMemory.Free(Pointer);
 

@@ -3,27 +3,31 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Page eviction. A clock hand sweeps the frames (CLOCK with reference counts: GCLOCK, Smith 1978) and evicts pages that no step
-// has used since its last pass. Pins within one step count once (correlated references, as in LRU-K and 2Q), so a page that only
-// a listing touched is evicted on the first pass, while pages that every step touches stay. A clean page is simply dropped. A
-// dirty page is first written to a free slot on this loop, so a workload that dirties pages faster than they can be written
-// waits, one batch at a time, and memory stays bounded.
+// Page eviction. A clock hand sweeps the frames, which are the in-memory page buffers (CLOCK with reference counts: GCLOCK, Smith
+// 1978), and evicts pages that have not been used since its last pass. All accesses by one log entry or one read count as a
+// single use (correlated references, as in LRU-K and 2Q), so a page that only a job listing touched is evicted on the first pass,
+// while constantly used pages stay. A clean page is simply dropped. A dirty page is first written to free space in the checkpoint
+// file on the apply loop, so a workload that dirties pages faster than they can be written waits, one batch at a time, and memory
+// stays bounded.
 public sealed unsafe partial class PageStore
 {
-    private const uint HandedOverFlag = 1u << 31; // the frame was handed over to a checkpoint that has yet to copy it
+    // the frame holds an old version of its page, which is kept only until the checkpoint in progress has copied it
+    private const uint HandedOverFlag = 1u << 31;
 
     // the frame was chosen for eviction, and its page is being written to the file
     private const uint QueuedFlag = 1u << 30;
     private const uint OwnerPageMask = QueuedFlag - 1;
     private const int MaxBatch = 64;
-    private const uint WindowFrames = 1024; // eviction picks the least used pages within a window of this size
+
+    // eviction picks the least used pages among this many consecutive frames, instead of searching all of memory
+    private const uint WindowFrames = 1024;
     private const int MaxWindows = 4;
 
-    // Use counts are at most 3, so the fourth sweep of a window finds unused pages. The fifth finds pages that were used in the
-    // meantime.
+    // The maximum number of eviction passes over one range of frames. Each pass decrements the pages' use counts, which are at
+    // most 3, so the fourth finds unused pages. The fifth finds pages that were used in the meantime.
     private const int SweepRounds = 5;
 
-    // eviction forces an fsync once this many times CheckpointOptions.SyncBytes is unsynced
+    // eviction forces an fsync once the unsynced bytes exceed this multiple of CheckpointOptions.SyncBytes
     private const int UnsyncedBatches = 16;
     private const int PrefetchShare = 8; // prefetching uses at most this fraction (1/n) of memory
 
@@ -48,16 +52,17 @@ public sealed unsafe partial class PageStore
     private int _maxVisits;
 
     /// <summary>
-    /// An upper bound on the bookkeeping memory per state page, resident or not. It covers the store, the newest checkpoint's
-    /// table and a checkpoint in progress, even if every page changed both before and after the freeze. A test measures this
-    /// value; at rest it is about 25. An older checkpoint that a peer is still reading adds up to 16 bytes per page for the parts
-    /// of its table that are not shared.
+    /// An upper bound on the bookkeeping memory per state page, whether the page is in memory or not. It covers the page store,
+    /// the newest checkpoint's page table and a checkpoint in progress, even if every page changed both before and after that
+    /// checkpoint started. A test measures this value; at rest it is about 25. An older checkpoint that a peer is still reading
+    /// adds up to 16 bytes per page for the parts of its table that are not shared.
     /// </summary>
     public const int TableBytesPerPage = 80;
 
     /// <summary>
-    /// An upper bound on the memory that the file's slot bitmaps use per state page: one bit for each of three slots in a dozen
-    /// bitmaps, doubled to cover replaced bitmaps that have not been garbage collected yet.
+    /// An upper bound on the memory, per state page, for the bitmaps that track used space in the checkpoint file. The file holds
+    /// up to three copies of a page, and each takes one bit in a dozen bitmaps. The result is doubled to cover replaced bitmaps
+    /// that have not been garbage collected yet.
     /// </summary>
     private const int MapBytesPerPage = 12;
 
@@ -73,8 +78,8 @@ public sealed unsafe partial class PageStore
     public bool NeedsMaintenance => _file is { NeedsMaintenance: true } file && (_evictionWrites > 0 || file.IsLowOnSpace);
 
     /// <summary>
-    /// Whether free disk space is below the reserve for modifying existing state, so that the state should not grow. See
-    /// <see cref="CheckpointFile.IsLowOnSpace"/>.
+    /// Whether so little disk space is free that the rest is needed to write changes to existing pages, so that the state should
+    /// not grow. See <see cref="CheckpointFile.IsLowOnSpace"/>.
     /// </summary>
     public bool HasNoReserve => _file is { IsLowOnSpace: true };
 
@@ -107,12 +112,15 @@ public sealed unsafe partial class PageStore
     /// <summary>The largest number of frames that a single search for pages to evict has examined.</summary>
     internal int MaxVisits => _maxVisits;
 
-    /// <summary>Starts a step (an entry or a read). Repeated accesses to a page within one step count as one use.</summary>
+    /// <summary>
+    /// Marks the start of applying one log entry or running one read. Until the next call, repeated accesses to a page count as a
+    /// single use when pages are chosen for eviction.
+    /// </summary>
     public void BeginStep() => _step = (_step + (1UL << PageEntries.StepShift)) & PageEntries.StepMask;
 
     /// <summary>
-    /// Whether the disk is full and memory has used half of its allowed overshoot, so that an entry applied now might not
-    /// complete.
+    /// Whether the disk is full and the pages that cannot be evicted have used half of the memory allowed beyond the limit
+    /// (<c>OvershootPages</c>). A log entry applied now might run out of memory before it completes.
     /// </summary>
     public bool IsOutOfSpace => IsShortOfSpace && _pool.Taken >= (long)_limit + (_options.OvershootPages / 2);
 
@@ -161,7 +169,8 @@ public sealed unsafe partial class PageStore
         uint frame = _pool.Take();
         if (frame >= (uint)_owners.Length)
             Array.Resize(ref _owners, _owners.Length * 2);
-        _owners[frame] = 0; // a frame returned by a checkpoint still names its old page
+        // clear the owner, because a frame that a checkpoint returned to the pool is still recorded as holding its old page
+        _owners[frame] = 0;
         return frame;
     }
 
@@ -403,7 +412,9 @@ public sealed unsafe partial class PageStore
                 if (frozen.NeedsFrameOf(page))
                     return Queue(frame);
                 if (frozen.Locations[page].IsEmpty)
-                    return false; // the writer has copied the page and will write it soon
+                    // the checkpoint writer has copied the page but not written it yet, so it could not be read back if evicted
+                    // now
+                    return false;
             }
         }
 

@@ -8,18 +8,23 @@ public sealed unsafe partial class PageStore
 {
     private PageSet _dirty = new(); // allocated pages that changed since the last freeze
     private PageSet _freed = new(); // pages that were freed since the last freeze and not reallocated
-    private PageLocations _saved = new(); // file locations of dirty pages that were written and have not changed since
+
+    // file locations of dirty pages that were written out for eviction and have not changed since
+    private PageLocations _saved = new();
     private TableNode? _baseTable; // the last checkpoint's page table, which locates the pages that have not changed since
     private FrozenPages? _frozen;
-    private uint _rolledBackThrough; // after an aborted checkpoint, pages below this number are dirty again
+
+    // progress of undoing an aborted checkpoint: its pages below this number have been marked dirty again
+    private uint _rolledBackThrough;
     private readonly Queue<PageFrames> _abandonedFrames = new(); // frames from aborted checkpoints that must be released
     private readonly List<uint> _releasing = [];
 
-    /// <summary>The number of pages changed or freed since the last freeze.</summary>
+    /// <summary>The number of pages changed or freed since the last snapshot for a checkpoint was taken.</summary>
     public int DirtyPages => _dirty.Count + _freed.Count;
 
     /// <summary>
-    /// Whether the last snapshot is still being written or rolled back. No new freeze is allowed until that completes.
+    /// Whether the last checkpoint snapshot is still being written or, after an abort, rolled back. <c>Freeze</c> must not take
+    /// another snapshot until that completes.
     /// </summary>
     public bool IsFrozen
     {
@@ -130,7 +135,8 @@ public sealed unsafe partial class PageStore
         ReleaseSome();
         if (_frozen is not { } frozen)
             return _abandonedFrames.Count > 0;
-        // read the state first, so that all frames copied by a finished checkpoint are visible below
+        // read the checkpoint's status first: if it has finished, ReturnCopied below is then sure to see all frames that it
+        // copied
         FrozenState state = frozen.State;
         frozen.ReturnCopied();
         if (state == FrozenState.Open)
@@ -170,8 +176,9 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Marks a bounded number of an aborted checkpoint's changes as dirty again, so that the next checkpoint includes them. Until
-    /// a page is reached, the snapshot still locates it. Returns false when all are done.
+    /// Marks a bounded number of an aborted checkpoint's changed pages as dirty again, so that the next checkpoint includes them.
+    /// For pages not processed yet, the file location is still looked up in the aborted snapshot. Returns false when all are
+    /// done.
     /// </summary>
     private bool RollBackSome(FrozenPages frozen)
     {

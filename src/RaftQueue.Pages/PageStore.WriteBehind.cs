@@ -2,16 +2,17 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Write-behind keeps a reserve of free frames so that page accesses do not wait for the disk. Before memory is full, the next
-// pages to be evicted are copied in batches to a separate loop, which assigns slots and writes them. Only then are they dropped
-// from memory, and only if they have not changed: every change clears the batch tag in the page's entry. None of these writes is
-// part of a checkpoint until a superblock references it. If the writer cannot keep up, the apply loop evicts pages itself.
+// Write-behind evicts pages in the background to keep a reserve of free frames (page buffers), so that page accesses do not wait
+// for the disk. Before memory is full, the next pages to be evicted are copied in batches to a separate loop, which writes them
+// to free space in the checkpoint file. Only then are they dropped from memory, and only if they have not changed: each page is
+// tagged with its batch, and every change clears the tag. None of these writes is part of a checkpoint until a committed
+// checkpoint references it. If the writer cannot keep up, the apply loop evicts pages itself.
 public sealed unsafe partial class PageStore
 {
     private const int WriteBehindBatches = 7;
     private const int MaxReserveFrames = 4096;
     private const int MinReserveFrames = 4;
-    private const int ReserveShare = 32; // the reserve is this fraction (1/n) of the frame limit
+    private const int ReserveShare = 32; // background eviction tries to keep this fraction (1/n) of the page buffers free
     private const int BatchesPerReserve = 4;
 
     private readonly Lock _writeBehindGate = new(); // held while a batch is written, so that the store cannot be closed meanwhile
@@ -23,12 +24,15 @@ public sealed unsafe partial class PageStore
     private int _writeBehindThreshold = int.MaxValue;
     private int _batchPages;
     private int _pagesInFlight;
-    private bool _writeBehindFailed; // the disk was full; the apply loop's own evictions detect when space is available again
+
+    // stops background writes after they hit a full disk, until a synchronous eviction on the apply loop succeeds again
+    private bool _writeBehindFailed;
     private long _evictionWaits;
 
     /// <summary>
-    /// Enables write-behind. After each call to <paramref name="wake"/>, the caller must call <see cref="WriteNextBatch"/> on a
-    /// separate thread. This has an effect only if memory is bounded.
+    /// Enables write-behind, which writes dirty pages in the background before they are evicted. After each call to
+    /// <paramref name="wake"/>, the caller must call <see cref="WriteNextBatch"/> on a separate thread. This has an effect only
+    /// if memory is bounded.
     /// </summary>
     public void AttachWriter(Action wake)
     {
@@ -85,7 +89,8 @@ public sealed unsafe partial class PageStore
         _batchPages = Math.Clamp(reserve / BatchesPerReserve, 1, MaxBatch);
         if (_idleBatches.Count + _inFlight.Count > 0)
             return;
-        // The frame limit only decreases as tables grow, so the initial batch size is always sufficient.
+        // The batches are allocated once. The memory available for pages only shrinks as bookkeeping grows, so larger batches are
+        // never needed.
         for (int tag = WriteBehindBatches; tag > 0; tag--)
             _idleBatches.Push(new WriteBehindBatch(tag, _batchPages));
     }
@@ -206,7 +211,10 @@ public sealed unsafe partial class PageStore
         batch.Frozen = null;
     }
 
-    /// <summary>Returns whether the page is unchanged since it was copied, and clears its batch tag.</summary>
+    /// <summary>
+    /// Returns whether the page is unchanged since it was copied into the batch, and removes the tag that links the page to the
+    /// batch.
+    /// </summary>
     private bool IsUnchanged(WriteBehindBatch batch, int index)
     {
         ref ulong entry = ref _entry[batch.Owners[index] & OwnerPageMask];
@@ -217,7 +225,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Returns whether the checkpoint that owned this frame when the batch was filled is still in progress and still owns it.
+    /// For a frame (page buffer) that was kept only for a checkpoint when it was copied into the batch, returns whether that
+    /// checkpoint is still in progress and still owns the frame.
     /// </summary>
     private bool IsStillHandedOver(WriteBehindBatch batch, int index)
     {

@@ -19,8 +19,8 @@ public sealed unsafe partial class PageStore : IDisposable
     public const int MaxPages = 1 << 24;
 
     /// <summary>
-    /// The minimum for <see cref="PageStoreOptions.MaxResidentPages"/>. It is several times the number of pages that one step
-    /// pins concurrently.
+    /// The minimum for <see cref="PageStoreOptions.MaxResidentPages"/>. It is several times the number of pages that applying one
+    /// log entry or running one read pins at once.
     /// </summary>
     public const int MinResidentPages = 16;
 
@@ -198,7 +198,8 @@ public sealed unsafe partial class PageStore : IDisposable
         _capacity = 0;
         _entry = null;
         _file?.StoreClosed(_slots!);
-        // An unfinished checkpoint still references the entries and the pool, so their finalizers free them.
+        // An unfinished checkpoint still uses the page entries and the buffer pool, so leave them to be freed by their
+        // finalizers.
         if (_frozen is { State: FrozenState.Open })
             return;
         _entries.Dispose();
@@ -246,7 +247,7 @@ public sealed unsafe partial class PageStore : IDisposable
     {
         if (_frozen is { State: FrozenState.Open } frozen)
         {
-            // The checkpoint writer reads entries concurrently.
+            // Growing may move the array of page entries, which the checkpoint writer reads concurrently.
             lock (frozen.Gate)
                 _entries.Grow(count);
         }

@@ -12,8 +12,8 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     public int Tag { get; } = tag;
 
     /// <summary>
-    /// The checkpoint that was being written when the batch was filled. Any frames in the batch that were handed over to a
-    /// checkpoint belong to this one.
+    /// The snapshot of the checkpoint that was being written when the batch was filled, or null. If the batch contains old page
+    /// versions that were kept only for a checkpoint, they belong to this one.
     /// </summary>
     public FrozenPages? Frozen { get; set; }
 
@@ -30,7 +30,10 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     /// <summary>The file location of each page. Only the first <see cref="AssignedCount"/> are valid.</summary>
     public TableEntry[] Locations { get; } = new TableEntry[pages];
 
-    /// <summary>The number of pages that were assigned a slot.</summary>
+    /// <summary>
+    /// The number of the batch's pages that were assigned a location in the file. It is less than the batch's page count if space
+    /// ran out.
+    /// </summary>
     public int AssignedCount { get; set; }
 
     /// <summary>

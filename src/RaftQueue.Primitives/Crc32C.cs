@@ -14,8 +14,8 @@ namespace RaftQueue.Primitives;
 public static class Crc32C
 {
     /// <summary>
-    /// The length, in 8-byte words, of each of the three interleaved lanes. Two rounds of three lanes cover all but 16 bytes of a
-    /// 4 KiB page.
+    /// The length, in 8-byte words, of a lane: one of three consecutive parts of the input whose CRCs are computed in parallel.
+    /// Two rounds of three lanes cover all but 16 bytes of a 4 KiB page.
     /// </summary>
     private const int LaneWords = 85;
 
@@ -65,7 +65,10 @@ public static class Crc32C
     private static ulong LittleEndian(ulong word) =>
         BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
-    /// <summary>Advances the CRC state over one lane of zero bytes.</summary>
+    /// <summary>
+    /// Advances the CRC state as if <c>LaneWords</c> zero words followed. This is used to combine the CRCs of consecutive parts
+    /// of the input that were computed in parallel.
+    /// </summary>
     private static uint ShiftByLane(uint state)
     {
         uint[] table = LaneShiftTable;
@@ -76,7 +79,8 @@ public static class Crc32C
     }
 
     /// <summary>
-    /// Builds the table that gives, for each byte position and value of the state, its contribution after one lane of zeros.
+    /// Builds the lookup table for advancing a CRC state over <c>LaneWords</c> zero words. It has one entry for each value of
+    /// each of the state's four bytes; XORing the four entries gives the result.
     /// </summary>
     private static uint[] CreateLaneShiftTable()
     {

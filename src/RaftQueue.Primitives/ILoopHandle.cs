@@ -18,6 +18,6 @@ public interface ILoopHandle
     /// </summary>
     void RunInline() => Wake();
 
-    /// <summary>Stops the loop after its current slice, and waits for that slice to finish. Idempotent.</summary>
+    /// <summary>Stops the loop, and waits for the current <c>RunOnce</c> call of its body to finish. Idempotent.</summary>
     void Stop();
 }

@@ -17,7 +17,7 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
 
     public void Add(TWaiter waiter, long at) => _waiters.Enqueue(waiter, at);
 
-    /// <summary>Dequeues the next open request whose deadline has passed.</summary>
+    /// <summary>Dequeues the next request whose deadline has passed, skipping requests that have already completed.</summary>
     public bool TryTake(long now, [NotNullWhen(true)] out TWaiter? waiter)
     {
         while (_waiters.TryPeek(out waiter, out long at) && (at <= now || isCompleted(waiter)))
@@ -32,7 +32,8 @@ internal sealed class Deadlines<TWaiter>(Func<TWaiter, bool> isCompleted)
     }
 
     /// <summary>
-    /// Removes requests that completed before their deadline, once they greatly outnumber the <paramref name="open"/> ones.
+    /// Removes requests that completed before their deadline, once they greatly outnumber those still waiting.
+    /// <paramref name="open"/> is the number still waiting.
     /// </summary>
     public void RemoveCompleted(int open)
     {

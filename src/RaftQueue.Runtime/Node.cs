@@ -55,8 +55,8 @@ public sealed class Node : IAsyncDisposable
     public Task<Exception?> Completion => _completion.Task;
 
     /// <summary>
-    /// Whether, for every shard, the node knows a leader, has applied the committed entries (see <see cref="ReadinessIndex"/>)
-    /// and has no unconfirmed state.
+    /// Whether the node is ready to serve requests. For every shard, it must know a leader, have nearly caught up with the
+    /// committed entries (see <see cref="ReadinessIndex"/>), and not suspect that its state differs from the other nodes'.
     /// </summary>
     public bool IsReady
     {
@@ -102,7 +102,8 @@ public sealed class Node : IAsyncDisposable
 
     /// <summary>
     /// Submits an enqueue command. If the queue is configured to wait when full, the command is submitted once this node's state
-    /// shows capacity, or after <paramref name="waitMs"/>, in which case its outcome is final.
+    /// shows capacity. After <paramref name="waitMs"/> it is submitted regardless, and its outcome is returned even if the queue
+    /// is still full.
     /// </summary>
     /// <param name="shard">The queue's shard.</param>
     /// <param name="queue">The queue name in UTF-8.</param>
@@ -136,10 +137,11 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs a lease request. The segments, each a lease command for one shard, are tried in strict order. Returns as soon as one
-    /// shard grants jobs, or returns <see cref="ResultCode.Empty"/> with no result after <paramref name="waitMs"/>. A grant that
-    /// arrives after <paramref name="callerGone"/> was canceled is revoked, unless the request has an idempotency key, because
-    /// another call with the same key may then hold the leases.
+    /// Runs a lease request. Each segment is a lease command for those consecutive queues of the request that belong to one
+    /// shard, and the segments are tried in strict order. Returns as soon as one shard leases jobs, or returns
+    /// <see cref="ResultCode.Empty"/> with no result after <paramref name="waitMs"/>. Leases that arrive after
+    /// <paramref name="callerGone"/> was canceled are revoked, unless the request has an idempotency key, because another call
+    /// with the same key may then hold them.
     /// </summary>
     public async ValueTask<CommandOutcome> LeaseAsync(
         IReadOnlyList<LeaseSegment> segments,
@@ -221,7 +223,7 @@ public sealed class Node : IAsyncDisposable
 
     /// <summary>Reads a job, waiting up to <paramref name="waitMs"/> for it to finish.</summary>
     /// <param name="withPayload">Whether to include the payload and the result.</param>
-    /// <param name="callerGone">Abandons the read, whose outcome is then undecided.</param>
+    /// <param name="callerGone">Abandons the read, which then completes without a result (<c>Decided</c> is false).</param>
     public async ValueTask<ReadOutcome> ReadJobAsync(
         JobId id,
         bool withPayload,
@@ -280,8 +282,8 @@ public sealed class Node : IAsyncDisposable
     public NodeStatus Status() => StatusReader.Read(_parts);
 
     /// <summary>
-    /// Returns the state hash at an index, or null unless the index is among the last 100,000 that this node has applied since it
-    /// started.
+    /// Returns the running hash over log entries and their results at an index, by which nodes' states can be compared. Returns
+    /// null unless the index is among the last 100,000 that this node has applied since it started.
     /// </summary>
     public async ValueTask<ulong?> StateHashAtAsync(ShardId shard, LogIndex index)
     {
@@ -309,8 +311,9 @@ public sealed class Node : IAsyncDisposable
     private RequestRouter RouterOf(ShardId shard) => _parts.Replica.Shard(shard).Router;
 
     /// <summary>
-    /// Waits on all shards concurrently. The first grant is returned and later ones are revoked. Without a grant, the outcome is
-    /// unknown if any shard may have granted jobs, and empty only if every shard reports empty.
+    /// Waits for jobs on all shards of a lease request concurrently. The leases of the first shard that grants any are returned,
+    /// and later ones are revoked. If none are received, the outcome is unknown if any shard may have leased jobs, and empty only
+    /// if every shard reports that it had none.
     /// </summary>
     private async Task<CommandOutcome> LeaseFromAnyAsync(
         IReadOnlyList<LeaseSegment> segments,

@@ -49,8 +49,8 @@ public sealed record NodeOptions
 
     /// <summary>
     /// The memory for job state pages, divided equally among the shards. Pages that do not fit stay on disk. Each shard except
-    /// the first uses <see cref="ShardMiB"/> of the budget, so with less than twice that per shard almost nothing is left for
-    /// pages.
+    /// the first also takes <see cref="ShardMiB"/> from this budget as overhead, so a budget of less than twice that amount per
+    /// shard leaves almost nothing for pages.
     /// </summary>
     public int MemoryBudgetMiB { get; init; } = 1024;
 
@@ -89,14 +89,15 @@ public sealed record NodeOptions
     public long MaxLeaseWaiterBytes { get; init; } = 32 << 20;
 
     /// <summary>
-    /// The maximum number of this node's client reads in flight. Further reads immediately complete as undecided.
+    /// The maximum number of this node's client reads in flight. Further reads fail immediately, like reads that no leader
+    /// confirmed in time.
     /// </summary>
     public int MaxOpenReads { get; init; } = 131_072;
 
     /// <summary>How long a request waits for a leader before it is rejected.</summary>
     public int LeaderWaitMs { get; init; } = 3_000;
 
-    /// <summary>How long a submitted request may stay undecided before its outcome is reported as unknown.</summary>
+    /// <summary>How long a submitted request may wait for its result before its outcome is reported as unknown.</summary>
     public int RequestTimeoutMs { get; init; } = 10_000;
 
     /// <summary>A checkpoint is requested when the log has grown by this much since the previous one.</summary>

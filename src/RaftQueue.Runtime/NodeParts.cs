@@ -81,7 +81,8 @@ internal sealed record NodeParts(
     }
 
     /// <summary>
-    /// Registers the checkpoints that exist at startup for comparison with the peers' root hashes, and publishes the file's size.
+    /// Registers the hashes of the checkpoints that exist at startup, so that they are compared with the peers' to detect
+    /// diverged state. Also reports the checkpoint file's size.
     /// </summary>
     private static void ReportCheckpoints(CheckpointFile file, ShardApply shard, StateHashWatch hashes)
     {

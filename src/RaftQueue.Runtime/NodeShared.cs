@@ -35,7 +35,8 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;
 
     /// <summary>
-    /// The monotonic time at which the apply loop, which all shards share, started its current slice, or zero while it is idle.
+    /// The monotonic time at which the apply loop, which all shards share, started its current iteration, or zero while it is
+    /// idle. An old value indicates that the loop has stalled.
     /// </summary>
     public long ApplyBusySinceMicroseconds
     {

@@ -25,7 +25,10 @@ public sealed record SqsRequest
     /// </summary>
     public string? InvocationId { get; init; }
 
-    /// <summary>Gets the worker name under which messages are leased.</summary>
+    /// <summary>
+    /// Gets the worker name that is recorded on the leases of received messages. It is the client's IP address, or empty if that
+    /// is unknown.
+    /// </summary>
     public string Worker { get; init; } = "";
 
     /// <summary>Gets the request id that is returned in the response.</summary>

@@ -41,7 +41,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     public string? Corruption { get; private set; }
 
     /// <summary>
-    /// Opens or creates both files and loads the newest intact state. If both copies of a slot are bad, the votes are marked as
+    /// Opens or creates both hard state files and loads the newest intact terms and votes. Each file has two slots that are
+    /// written alternately. If the same slot is bad in both files, it may have held the newest state, so the votes are marked as
     /// lost. With <paramref name="isNew"/>, an initial state is written instead, because a new directory has no copies yet.
     /// </summary>
     public static HardStateFile Open(IDisk disk, string directory, int shards, bool isNew)
@@ -66,7 +67,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
             isLost |= !result.TryLoad(slot);
         if (isNew)
         {
-            // Write both slots before the first segment exists, so that a crash in between never looks like lost votes.
+            // Initialize both slots of each file before the first log segment exists. Otherwise, after a crash, a slot that was
+            // never written would look like lost votes.
             for (int slot = 0; slot < Slots; slot++)
                 result.Save();
         }
@@ -90,7 +92,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         if (logIsEmpty && (_flags & LogCreatedFlag) != 0)
             MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
         _flags |= LogCreatedFlag;
-        // Saving advances the generation and thereby rewrites the other slot, which may be corrupt or stale.
+        // Saves alternate between two slots in each file, so this also repairs the older slot, which may be corrupt or stale.
         Save();
     }
 
@@ -99,7 +101,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     public void Set(ShardId shard, HardState state) => _states[shard.Value] = state;
 
-    /// <summary>Durably stores the current state as a new generation, writing and syncing one file after the other.</summary>
+    /// <summary>
+    /// Durably stores the current terms and votes under the next generation (version) number. The two files are written and
+    /// synced one after the other.
+    /// </summary>
     public void Save()
     {
         _generation++;
@@ -115,8 +120,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     }
 
     /// <summary>
-    /// Adds every problem with the copies to <paramref name="problems"/>. Returns the number of shards in the newest intact copy,
-    /// or 0 if there is none.
+    /// Verifies the stored copies of the terms and votes, and adds every problem to <paramref name="problems"/>. Returns the
+    /// number of shards in the newest intact copy, or 0 if there is none.
     /// </summary>
     public static int Check(IDisk disk, string directory, ICollection<string> problems, Action<string> progress)
     {
@@ -185,7 +190,10 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         );
     }
 
-    /// <summary>Loads the newest intact copy of a slot. Returns false if there is none.</summary>
+    /// <summary>
+    /// Loads the terms and votes in one of the two alternating slots, from whichever file has the newest intact copy. Returns
+    /// false if the slot is intact in neither file.
+    /// </summary>
     private bool TryLoad(int slot)
     {
         bool intact = false;
@@ -244,7 +252,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private void MarkVotesLost(string corruption)
     {
-        // Loading ignores generation 0, so make sure that the lost flag is stored in a later generation.
+        // Loading ignores a copy whose generation (version) number is 0. Use at least 1, so that the next start sees the flag
+        // that the votes were lost.
         _generation = Math.Max(_generation, 1);
         _flags |= LostFlag;
         Corruption = corruption;

@@ -21,6 +21,9 @@ public sealed record NodeIdentity
     /// <summary>Gets the durability mode, "quorum-fsync" or "quorum-memory". It may change between starts.</summary>
     public required string Durability { get; init; }
 
-    /// <summary>Gets the number of starts, beginning at 1. It forms the high bits of ids that must never repeat.</summary>
+    /// <summary>
+    /// Gets how many times the node has started with this data directory, beginning at 1. It forms the high bits of ids that must
+    /// never repeat, even across restarts.
+    /// </summary>
     public long BootCounter { get; init; }
 }

@@ -37,8 +37,8 @@ public sealed class TestQueue : IDisposable
     public RaftQueueClient Client { get; }
 
     /// <summary>
-    /// Gets the current state of all jobs, in enqueue order. A job has progress only while its handler runs. A finished job has
-    /// none, like a short-running job in a real cluster.
+    /// Gets the current state of all jobs, in enqueue order. The progress that a handler reports is visible only while the
+    /// handler runs. A finished job shows no progress, like a short-running job in a real cluster.
     /// </summary>
     public IReadOnlyList<Job> Jobs => _server.Jobs;
 

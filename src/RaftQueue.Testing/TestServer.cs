@@ -192,7 +192,10 @@ internal sealed class TestServer(TimeProvider time) : HttpMessageHandler
     private bool AreDependenciesKnown(NewJob job) =>
         job.DependsOn?.All(id => _entries.Exists(entry => entry.Job.Id == id)) != false;
 
-    /// <summary>Returns whether another job holds the follow-up's unique key. A job that succeeds releases its own key.</summary>
+    /// <summary>
+    /// Returns whether another job holds the unique key of the follow-up job <c>next</c>. The finishing job itself does not count
+    /// if it succeeded, because that releases its key.
+    /// </summary>
     private bool IsHeldByAnother(NewJob next, Job job, JobOutcome outcome) =>
         Holder(next.Queue!, next.Unique) is { } holder && !(outcome is JobOutcome.Success && holder.Id == job.Id);
 

@@ -49,7 +49,7 @@ public sealed record TransportOptions
     /// <summary>Gets the time allowed for sending queued data when a connection is closed gracefully.</summary>
     public int CloseTimeoutMs { get; init; } = 1_000;
 
-    /// <summary>Gets the idle time after which a transfer connection is closed.</summary>
+    /// <summary>Gets the idle time after which a connection that transfers a checkpoint is closed.</summary>
     public int TransferIdleMs { get; init; } = 10_000;
 
     /// <summary>Gets the maximum number of bytes of normal-priority (bulk) messages queued on one connection.</summary>

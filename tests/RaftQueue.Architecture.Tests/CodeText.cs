@@ -5,7 +5,10 @@ using Microsoft.CodeAnalysis.Text;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>Parses source files as the compiler does, including code for mutants.</summary>
+/// <summary>
+/// Parses source files as the compiler does, including the conditional code for mutants (deliberate bugs that the tests must
+/// catch).
+/// </summary>
 internal static class CodeText
 {
     private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);

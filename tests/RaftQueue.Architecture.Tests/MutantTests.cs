@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftQueue.Architecture.Tests;
 
-/// <summary>Checks that mutants exist only in the test build.</summary>
+/// <summary>Checks that mutants (deliberate bugs that the tests must catch) exist only in the test build.</summary>
 public sealed class MutantTests
 {
     [Theory]
@@ -14,8 +14,8 @@ public sealed class MutantTests
     }
 
     /// <summary>
-    /// Checks that the patches that insert the mutants still apply, so that an edit near one fails here rather than later in the
-    /// mutation scripts.
+    /// Checks that the patches that insert the mutants (deliberate bugs) still apply to the source, so that an edit near one
+    /// fails here rather than later in the mutation scripts.
     /// </summary>
     [Fact]
     public void MutantPatchesApply()

@@ -9,7 +9,8 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     [Fact]
     public async Task EveryJobOfACycleIsEnqueuedAndDone()
     {
-        // A node compiles its metrics endpoint on the first request, which on a busy machine takes longer than the bench waits.
+        // Request the metrics once in advance. A node compiles its metrics endpoint on the first request, which on a busy machine
+        // takes longer than `raftqueue bench` waits.
         using var http = new HttpClient();
         for (int node = 1; node <= 3; node++)
             await http.GetStringAsync(new Uri(cluster.Http(node), "metrics"));

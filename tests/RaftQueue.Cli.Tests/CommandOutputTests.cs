@@ -26,7 +26,10 @@ public sealed class CommandOutputTests
 
     private delegate void Add(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Writes 0, 1, 2 … 250, 0, 1 … and checks that every concurrent copy follows that sequence.</summary>
+    /// <summary>
+    /// Writes the bytes 0, 1, 2 … 250, 0, 1 … on one thread while repeatedly copying the captured output on another, and checks
+    /// that every copy follows that sequence.
+    /// </summary>
     private static async Task WhileWritingAsync(Add add, Func<byte[]> copy, int times)
     {
         byte[] printed = [.. Enumerable.Range(0, Period).Select(value => (byte)value)];

@@ -169,8 +169,8 @@ public sealed class FaultTests
                 }
             });
 
-            // If the log reached back far enough, the state was rebuilt from it and the corruption remains until the next
-            // checkpoint.
+            // Wait for the repair on disk. If the log reached back far enough, the node rebuilt its state from the log, and the
+            // corrupt page remains on disk until the next checkpoint.
             await Run.UntilAsync("the corruption is gone from the disk", () =>
                 Task.FromResult(!File.Exists(Path.Combine(shard, "damaged")))
             );

@@ -41,7 +41,7 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
     [Fact]
     public async Task ACertificateFromAnUnknownAuthorityIsNotTrusted()
     {
-        // On a busy machine the probe's two seconds can pass before the handshake fails.
+        // Retry, because on a busy machine `raftqueue health` can reach its two-second timeout before the TLS handshake fails.
         await Run.UntilAsync("the probe reports a certificate error", async () =>
         {
             Run.Result health = await Run.ToEndAsync("health", $"{node.Address}");

@@ -66,7 +66,10 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         await AssertReleasedAsync(id);
     }
 
-    /// <summary>The job will run again, and the leftover process must not run concurrently with it.</summary>
+    /// <summary>
+    /// A failed job will run again, so a child process left over from the failed command must not keep running alongside the next
+    /// attempt.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task ChildProcessesOfAFailedCommandAreKilled()

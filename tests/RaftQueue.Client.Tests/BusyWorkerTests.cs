@@ -1,6 +1,8 @@
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Checks that a worker without a free slot reports a finished job as part of its next lease request.</summary>
+/// <summary>
+/// Checks that a worker that is running its maximum number of jobs reports a finished job as part of its next lease request.
+/// </summary>
 public sealed class BusyWorkerTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);

@@ -86,7 +86,10 @@ public sealed class HostedWorkerTests
         );
     }
 
-    /// <summary>Rotating a token must not stop a web application.</summary>
+    /// <summary>
+    /// A lease request may be rejected while the access token is being rotated, which must not stop the web application that
+    /// hosts the worker.
+    /// </summary>
     [Fact]
     public async Task ARejectedLeaseRequestIsRetriedAndTheHostKeepsRunning()
     {

@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Checks that the fast response reader produces the same results as the generated serializer.</summary>
+/// <summary>
+/// Checks that the hand-written response parser, which exists for speed, produces the same results as the source-generated JSON
+/// serializer.
+/// </summary>
 public sealed class ReplyReaderTests
 {
     private const string Time = "\"2026-01-02T03:04:05.678Z\"";
@@ -69,8 +72,8 @@ public sealed class ReplyReaderTests
         AssertSame([.. Usual.Select(missing => JobOf("q", Usual.Where(usual => usual != missing)))]);
 
     /// <summary>
-    /// Only the fast reader reuses one string for the queue name, so this test proves that it did not fall back to the
-    /// serializer.
+    /// Only the hand-written parser reuses one string for the queue name, so this test proves that it parses typical jobs without
+    /// falling back to the JSON serializer.
     /// </summary>
     [Fact]
     public void UsualJobsShareTheNameOfTheirQueue()

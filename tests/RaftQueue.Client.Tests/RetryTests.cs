@@ -11,8 +11,8 @@ public sealed class RetryTests
     private const string Enqueued = """{"id":"a1","state":"ready"}""";
 
     /// <summary>
-    /// Servers reject a different body with the same key, and a caller's retry runs in a different span, so the body must not
-    /// contain the trace context.
+    /// Servers reject a repeated idempotency key if the body differs. A caller's retry runs in a different tracing span, so the
+    /// body must not contain the trace context.
     /// </summary>
     [Fact]
     public async Task ARetryWithTheCallersKeySendsTheSameBody()

@@ -114,7 +114,8 @@ public sealed class SharedRequestTests
     }
 
     /// <summary>
-    /// A ref is scoped to one request, so in a shared request one caller's job could depend on another caller's.
+    /// A job's <c>ref</c> is a name by which other jobs in the same request can depend on it. If such calls were batched into one
+    /// request, one caller's job could depend on another caller's.
     /// </summary>
     [Fact]
     public async Task AJobWithARefOrAReferenceSharesNoRequest()

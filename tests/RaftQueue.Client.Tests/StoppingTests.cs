@@ -55,7 +55,9 @@ public sealed class StoppingTests : IDisposable
         Assert.True(Assert.Single(errors).IsOutcomeUnknown);
     }
 
-    /// <summary>The lease request never reached a server, so nothing can have been granted.</summary>
+    /// <summary>
+    /// The lease request never reached a server, so no job can have been leased and the worker has no error to report.
+    /// </summary>
     [Fact]
     public async Task AWorkerWithoutAClusterStopsWithoutAnError()
     {

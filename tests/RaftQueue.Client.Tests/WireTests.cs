@@ -320,7 +320,10 @@ public sealed class WireTests
         );
     }
 
-    /// <summary>The worker must query the queues by name, without their weights, to see whether jobs are held back.</summary>
+    /// <summary>
+    /// Before it stops, the worker reads each queue to see whether limits are holding jobs back. It must use the plain queue
+    /// name, without the weight suffix in "mail=3".
+    /// </summary>
     [Fact]
     public async Task AWorkerOfQueuesWithWeightsStopsWhenTheyAreEmpty()
     {

@@ -151,7 +151,9 @@ public sealed class WorkerTests
         Assert.Empty(queue.Calls("nack"));
     }
 
-    /// <summary>A late extension makes the job leased again, so the handler's work is not wasted.</summary>
+    /// <summary>
+    /// An extension that arrives after the lease has expired makes the job leased again, so the handler's work is not wasted.
+    /// </summary>
     [Fact]
     public async Task ALeaseIsKeptThroughAnOutageThatIsLongerThanIt()
     {

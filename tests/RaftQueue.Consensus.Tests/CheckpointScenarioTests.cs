@@ -105,7 +105,8 @@ public sealed class CheckpointScenarioTests
         disk.Sync(2);
         lab.Node(1).Start();
 
-        // Term zero for an unknown entry must not count as a match. After the checkpoint, an unknown entry is rejected.
+        // The first append follows an entry beyond the checkpoint that the node does not have. It must be rejected even though it
+        // gives that entry's term as 0, which must not match a missing entry.
         lab[1].Step(Append(previous: 12, previousTerm: 0), lab.NowMs);
         lab.Sync(1);
         Assert.True(lab.InFlight[^1].Message.Reject);

@@ -53,7 +53,8 @@ public sealed class ElectionScenarioTests
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(1, 1, 1, 1);
 
-        // A candidate with a stale log is rejected, which requires storing its term. Then another candidate requests the vote.
+        // The node rejects a candidate with a stale log, but must store that candidate's term before it replies. Meanwhile,
+        // another candidate requests its vote in the same term.
         lab[1].Step(VoteOf(2, 1, 5, 1, 1), lab.NowMs);
         lab.Node(1).Drain();
         lab[1].Step(VoteOf(3, 1, 5, 1, 2), lab.NowMs);
@@ -85,7 +86,7 @@ public sealed class ElectionScenarioTests
         lab.InFlight.Clear();
         Assert.Equal(Role.Follower, lab[1].Role);
 
-        // A duplicated request from the same term finds that the votes are already cast.
+        // Nodes 1 and 2 must reject a late vote request for the same term, because they have already voted in it.
         foreach (int voter in new[] { 1, 2 })
         {
             lab[voter]

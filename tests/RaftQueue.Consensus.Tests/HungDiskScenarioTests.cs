@@ -117,7 +117,7 @@ public sealed class HungDiskScenarioTests
         lab.Settle();
         Assert.Equal(3, lab.Leader());
 
-        // If no node is fit, leadership is still transferred.
+        // If every other node reports that it should not lead, leadership is still transferred to one of them.
         lab[1].IsUnfit = true;
         lab.Advance(200);
         Assert.True(lab[3].TransferLeadership(NodeId.None, lab.NowMs));

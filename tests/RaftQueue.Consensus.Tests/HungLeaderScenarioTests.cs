@@ -26,7 +26,8 @@ public sealed class HungLeaderScenarioTests
         _lab.Advance(20 * TimeoutMs);
         Assert.False(StepsDownForApply(20 * TimeoutMs));
 
-        // One node recovers and reports that in its next response.
+        // Node 3's apply loop recovers, and its next response reports that. The stalled leader now has a successor and should
+        // step down.
         _lab[3].ApplyStuckSinceMs = null;
         _lab.Advance(60);
         Assert.True(StepsDownForApply());
@@ -72,7 +73,8 @@ public sealed class HungLeaderScenarioTests
     }
 
     /// <summary>
-    /// A leader with a hung disk still commits through the followers' disks, and a follower that cannot apply would not campaign.
+    /// A leader with a hung disk must not step down while the followers' apply loops are stalled. It can still commit through
+    /// their disks, and they would not campaign to replace it.
     /// </summary>
     [Fact]
     public void AFollowerThatStoresButDoesNotApplyIsNoSuccessor()

@@ -89,7 +89,7 @@ public sealed class MembershipScenarioTests
         lab.Settle();
         Assert.Equal([1, 2], lab[1].Membership!.Voters.Select(voter => voter.Id.Value));
 
-        // Nodes 1 and 3 would be a majority if node 3 still counted.
+        // Cut off node 2, so that nothing can commit. Nodes 1 and 3 would be a majority only if the removed node 3 still counted.
         lab.Cut(1, 2);
         LogIndex before = lab[1].CommitIndex;
         lab.Propose(1);
@@ -271,7 +271,8 @@ public sealed class MembershipScenarioTests
         lab.Node(3).Wipe(new Incarnation(999));
         Assert.False(lab[3].CanVote);
 
-        // The node grants no vote under its old identity, even for a forced request.
+        // The wiped node grants no vote under its old identity, even for a request that is marked as a leadership transfer
+        // (`Force`).
         lab[3]
             .Step(
                 new Message

@@ -4,8 +4,9 @@ using RaftQueue.Consensus.Tests.Support;
 namespace RaftQueue.Consensus.Tests;
 
 /// <summary>
-/// Each file in the Transcripts folder lists commands for one Raft core, each followed by the effects it produced. Set
-/// RAFTQUEUE_WRITE_TRANSCRIPTS=1 to regenerate the expected output, and review the diff before committing it.
+/// Each file in the Transcripts folder lists commands for one Raft node, each followed by the effects it produced, such as
+/// messages and disk writes. Set RAFTQUEUE_WRITE_TRANSCRIPTS=1 to regenerate the expected output, and review the diff before
+/// committing it.
 /// </summary>
 public sealed class TranscriptTests
 {

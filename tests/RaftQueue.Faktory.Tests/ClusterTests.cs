@@ -29,7 +29,7 @@ public sealed class ClusterTests
         Assert.Equal("+OK", await again.RequestAsync("""ACK {"jid":"move-0002"}"""));
         await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "0");
 
-        // INFO reads the node's own state, which may lag behind the leader's.
+        // Callers poll this value, because Faktory's INFO command reads the node's own state, which may lag behind the leader's.
         async Task<string> SizeAsync(string task) =>
             JsonNode.Parse((await second.RequestAsync("INFO"))!)!["faktory"]!["tasks"]![task]!["size"]!.ToString();
     }

@@ -15,7 +15,8 @@ public sealed class ManyConnectionsTests
             using FaktoryClient two = await node.ConnectAsync("w1");
             await one.PushAsync("""{"jid":"busy-0001","queue":"busy","jobtype":"t","args":[]}""");
             Assert.NotNull(await one.FetchAsync("busy"));
-            await Task.Delay(1100); // A connection that is idle for a second can be evicted.
+            // Wait until the connections have been idle for over a second, after which the node may close them to admit new ones.
+            await Task.Delay(1100);
 
             // A FETCH waits for two seconds, so these keep both connections busy for a minute.
             string fetches = string.Concat(Enumerable.Repeat("FETCH none\r\n", 30));

@@ -94,8 +94,8 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         JsonNode lease = job["lease"]!;
         Assert.Equal("w1", lease["worker"]!.GetValue<string>());
 
-        // Allow a range, because the reservation began between the job's start time and the creation of a later job, both on the
-        // cluster's clock.
+        // The exact start of the lease is unknown. Check that it lies between the job's start time and the creation of a later
+        // job, both on the cluster's clock.
         JsonNode later = (await node.Http.PostAsync($"/v1/queues/{queue}/jobs", "{}")).Json;
         DateTime reservedAt = lease["expiresAt"]!.GetValue<DateTime>().AddSeconds(-seconds);
         Assert.InRange(reservedAt, job["startedAt"]!.GetValue<DateTime>(), later["createdAt"]!.GetValue<DateTime>());

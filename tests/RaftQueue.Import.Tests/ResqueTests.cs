@@ -9,7 +9,8 @@ public sealed class ResqueTests
     private static readonly RedisCollection Queue = new("resque:queue:files", JobKind.Waiting, ReadEnd.Left, "files");
 
     /// <summary>
-    /// Resque jobs have no id, so the key includes the entry's number. Otherwise two identical jobs would be imported as one.
+    /// Resque jobs have no id, so the unique key includes the job's sequence number within its Redis list. Otherwise two
+    /// identical jobs would be imported as one.
     /// </summary>
     [Fact]
     public void TheUniqueKeyCombinesNumberAndContent()

@@ -167,8 +167,8 @@ public sealed class DeadLetterTests : IDisposable
     }
 
     /// <summary>
-    /// More timers are due than one entry may fire, so the holder of the new job's unique key dies and moves to the dead letter
-    /// queue in the middle of the enqueue.
+    /// The enqueue finds that the job holding its unique key is overdue to die, because timers have fallen behind. That job dies
+    /// and moves to the dead letter queue in the middle of the enqueue, which must not affect the new job.
     /// </summary>
     [Fact]
     public void DeadLetteringDuringAnEnqueueDoesNotAffectTheNewJob()
@@ -247,7 +247,10 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Null(_shard.Replica.Snapshot(id));
     }
 
-    /// <summary>A queue can be configured before the first leader has recorded the number of shards.</summary>
+    /// <summary>
+    /// A queue can be configured before the first leader has recorded the number of shards. The dead letter queue's shard is then
+    /// unknown, so a dead job is sent through the outbox for cross-shard messages.
+    /// </summary>
     [Fact]
     public void ADeadLetterGoesThroughTheOutboxWhileTheShardCountIsUnknown()
     {
@@ -270,8 +273,8 @@ public sealed class DeadLetterTests : IDisposable
     }
 
     /// <summary>
-    /// A job without its own <c>maxAttempts</c> uses the default of its current queue, so the dead letter queue's default must
-    /// not follow it back.
+    /// A job without its own <c>maxAttempts</c> uses the default of its current queue. When it moves back from the dead letter
+    /// queue, it must not keep that queue's default.
     /// </summary>
     [Fact]
     public void AJobMovedBackGetsTheMaxAttemptsOfItsQueue()

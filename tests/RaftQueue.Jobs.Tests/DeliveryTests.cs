@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Covers the rows of the API's job table that concern ordering, time and leases.</summary>
+/// <summary>Tests the documented job behavior that concerns delivery order, due times and leases.</summary>
 public sealed class DeliveryTests
 {
     [Fact]
@@ -105,8 +105,8 @@ public sealed class DeliveryTests
                 "q",
                 [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]
             );
-        // The timers make 1,000 jobs ready and the lease request another 1,000, which is the most that each may process in one
-        // entry.
+        // Of the jobs that are now due, the timers make 1,000 ready and the lease request another 1,000, which is the most that
+        // each may process in one log entry.
         shard.Now = 1_000_700;
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 5_000));
         Assert.Equal("q [1600,2000,0,0,0,0,0] oldest 1000500 totals 3600/0/0", shard.Replica.Queue("q"));

@@ -7,7 +7,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Tests unique keys, idempotency keys and request numbers.</summary>
+/// <summary>
+/// Tests the three kinds of deduplication: unique keys, idempotency keys, and the request numbers that identify a command that a
+/// node resends.
+/// </summary>
 public sealed class KeysTests
 {
     [Fact]
@@ -103,8 +106,8 @@ public sealed class KeysTests
     }
 
     /// <summary>
-    /// The number of replays per entry must be bounded, because one entry can contain thousands of repeated lease requests that
-    /// would each return megabytes.
+    /// A lease request that repeats an idempotency key gets the original response again. One log entry can contain thousands of
+    /// such repeats, each returning megabytes, so only a limited number per entry get that response.
     /// </summary>
     [Fact]
     public void OnlySomeRepeatsOfALargeLeaseAreReplayedInOneEntry()
@@ -335,7 +338,8 @@ public sealed class KeysTests
         Assert.Equal(ResultCode.Ok, Apply(1, 2UL << 40));
         Assert.Equal(ResultCode.DuplicateRequest, Apply(65, 5));
 
-        // A reused slot starts empty: the requests applied for origin 3 must not count for origin 66.
+        // The store tracks the applied request numbers of 64 nodes (origins). Origin 66 takes over the table slot of origin 3,
+        // whose requests must not count as duplicates for it.
         Assert.Equal(ResultCode.Ok, Apply(66, 6));
         Assert.Equal(ResultCode.Ok, Apply(66, 5));
     }

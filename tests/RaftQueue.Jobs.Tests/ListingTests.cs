@@ -42,8 +42,8 @@ public sealed class ListingTests
     }
 
     /// <summary>
-    /// The index lists only a few past holders of a unique key and merely counts the others, but a listing must still find them
-    /// all.
+    /// The unique key index lists only a few of the jobs that held a key in the past and merely counts the others, but a listing
+    /// by that key must still find them all.
     /// </summary>
     [Fact]
     public void AFrequentlyReusedKeyFindsAllItsJobs()

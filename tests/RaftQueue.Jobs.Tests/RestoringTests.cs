@@ -62,7 +62,7 @@ public sealed class RestoringTests
         shard.Advance(1);
         Assert.Equal(0, shard.Store.IdempotencyKeyCount);
 
-        // New keys have the usual window.
+        // An idempotency key that is created after the restore is remembered for the usual hour.
         shard.Run(CommandType.DeadLetter, message);
         Assert.Equal(shard.Now + HourMs, shard.Store.NextDueMs);
     }

@@ -88,7 +88,8 @@ public sealed class ScheduleTests : IDisposable
         Advance(Minute);
         Assert.Equal(3, _fired.Count);
 
-        // A schedule that is recreated under the same name starts without jobs.
+        // A schedule that is deleted and recreated under the same name does not inherit the old schedule's unfinished jobs, so
+        // they do not prevent it from firing.
         _shard.Run(CommandType.DeleteSchedule, Bodies.Schedule("s"));
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
         long now = _shard.Now;

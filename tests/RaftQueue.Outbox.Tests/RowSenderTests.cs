@@ -55,7 +55,8 @@ public sealed class RowSenderTests
     }
 
     /// <summary>
-    /// Outbox rows share a request only by coincidence, so a <c>ref</c> must not let one row's job depend on another's.
+    /// A job's <c>ref</c> is a name by which other jobs in the same request can depend on it. Outbox rows share a request only by
+    /// coincidence, so one row's job must not be able to depend on another's.
     /// </summary>
     [Theory]
     [InlineData("""{"payload":0,"ref":"a"}""")]

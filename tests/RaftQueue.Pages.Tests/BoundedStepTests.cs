@@ -30,7 +30,8 @@ public sealed class BoundedStepTests
     }
 
     /// <summary>
-    /// A caller that needs one page waits for only one eviction search, regardless of how many frames should be free.
+    /// Allocating one page waits for only one search for pages to evict, regardless of how many memory frames the store aims to
+    /// keep free.
     /// </summary>
     [Fact]
     public void EachFrameAllocationSubmitsOneEvictionBatch()
@@ -114,7 +115,8 @@ public sealed class BoundedStepTests
         while (world.Store.CleanUpStep())
         {
             long now = world.Store.Counters.ResidentPages;
-            // The frames that were already copied are all released in the first step.
+            // Skip the first cleanup step, which releases at once all memory frames that the checkpoint writer had already
+            // copied.
             if (steps++ > 0)
                 Assert.InRange(before - now, 0, 1024 + 256);
             before = now;
@@ -149,8 +151,8 @@ public sealed class BoundedStepTests
     }
 
     /// <summary>
-    /// The next checkpoint starts, is written and has pages evicted while frames of the previous one are still waiting to be
-    /// released.
+    /// Each checkpoint releases its memory frames gradually after it ends. Checks that the next checkpoint can start and be
+    /// written, with pages being evicted, before that cleanup is complete.
     /// </summary>
     [Theory]
     [InlineData(0)]
@@ -174,7 +176,8 @@ public sealed class BoundedStepTests
     }
 
     /// <summary>
-    /// The changes of an aborted checkpoint are merged back page by page, while pages are written, freed, allocated and evicted.
+    /// After a checkpoint is aborted, the pages that it should have saved must count as changed again. They are merged back into
+    /// the store's changes page by page, while pages are written, freed, allocated and evicted.
     /// </summary>
     [Theory]
     [InlineData(0)]

@@ -25,7 +25,8 @@ public sealed class BufferPoolTests : IDisposable
         _pool.Return((4 * Chunk) - 1);
         Assert.Equal((3 * Chunk, (3 * Chunk) - 100), (_pool.Filled, _pool.Taken));
 
-        // Retained frames are used first. Released memory is used only when no other frame is free.
+        // The pool first reuses free frames whose memory it still holds. It takes frames whose memory was returned to the OS only
+        // when no other frame is free.
         for (int i = 0; i < 100; i++)
             Assert.InRange(_pool.Take(), 0u, 99u);
         Assert.Equal(3 * Chunk, _pool.Filled);

@@ -3,7 +3,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Pages.Tests;
 
-/// <summary>Evicted pages are written in contiguous runs, even if the pages and the file's free slots are scattered.</summary>
+/// <summary>
+/// Checks that evicted pages are written to consecutive slots of the checkpoint file, even if the pages and the file's free slots
+/// are scattered.
+/// </summary>
 public sealed class EvictionRunTests
 {
     private const int Pages = 6000;
@@ -78,7 +81,7 @@ public sealed class EvictionRunTests
             Assert.Equal(slots.Length, slots.Distinct().Count());
             Assert.All(slots, slot => Assert.False(file.Slots.Busy.Contains(slot)));
             dropped.UnionWith(slots);
-            // A second pass finds no slot that was used in the meantime.
+            // A second pass has nothing to drop from the OS page cache, because no file slot was used since the first.
             disk.Calls.Clear();
             while (file.DropFreeSlotsFromCache()) { }
             Assert.Empty(disk.Calls);
@@ -101,7 +104,9 @@ public sealed class EvictionRunTests
         var world = new CheckpointWorld(74, new CheckpointOptions { ExtentBytes = 64 * 4096 });
         for (int i = 1; i < Pages; i++)
             world.Store.Allocate();
-        world.Checkpoint(); // The state is large enough that the file's bound leaves space for runs.
+        // The file's size limit is proportional to the state. This state is large enough that the file may grow to provide
+        // consecutive free slots.
+        world.Checkpoint();
         SlotFile slots = world.File.Slots;
         StoreSlots store = slots.Open();
         var taken = new List<uint>();
@@ -125,7 +130,8 @@ public sealed class EvictionRunTests
     [InlineData(false)]
     public void OnANearlyFullDiskTheFileDoesNotGrowForRuns(bool isTight)
     {
-        const int MinSlots = 14_000; // The slots for two checkpoints, the pages being written and the evicted pages.
+        // Enough page slots in the file for two checkpoints, the pages being written and the evicted pages.
+        const int MinSlots = 14_000;
         const int CopySlots = Pages + (Pages / 100) + 4;
         const long LogReserve = 64 * PageStore.PageSize;
         var world = new CheckpointWorld(

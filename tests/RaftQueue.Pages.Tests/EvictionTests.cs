@@ -199,7 +199,8 @@ public sealed class EvictionTests
                 world.Checkpoint();
         }
 
-        // The newest checkpoint, the older one, the evicted dirty pages, and one preallocated extent.
+        // The file may hold three copies of the state (the newest checkpoint, the older one and the evicted dirty pages), plus
+        // one preallocated extent.
         long bound = (3 * 306) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.SlotCount;
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
         world.Checkpoint();
@@ -248,8 +249,8 @@ public sealed class EvictionTests
     }
 
     /// <summary>
-    /// The early report lets the apply loop pause between two entries and resume when space is available, instead of failing in
-    /// the middle of one.
+    /// When a full disk prevents eviction, the store must report it before memory reaches its hard limit. The apply loop can then
+    /// pause between two log entries and resume when space is available, instead of failing in the middle of one.
     /// </summary>
     [Fact]
     public void OutOfSpaceIsReportedBeforeTheHardLimit()
@@ -274,7 +275,8 @@ public sealed class EvictionTests
     }
 
     /// <summary>
-    /// The replaced state stays in use until the apply loop switches over, so its slots must not overlap those of the new state.
+    /// After a peer's checkpoint is installed, the old state stays in use until the apply loop switches over. The two states must
+    /// therefore not share slots in the checkpoint file.
     /// </summary>
     [Fact]
     public void AStoreStaysUsableAfterAnInstalledCheckpointReplacesIt()

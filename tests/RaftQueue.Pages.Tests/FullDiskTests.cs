@@ -43,8 +43,8 @@ public sealed class FullDiskTests
     }
 
     /// <summary>
-    /// The lack of space must be detected as soon as the file is opened. Otherwise every restart would accept new work and
-    /// consume part of the reserve.
+    /// A nearly full disk must be detected as soon as the checkpoint file is opened. Otherwise every restart would accept new
+    /// work and consume part of the space that is reserved for changing existing pages.
     /// </summary>
     [Fact]
     public void RestartsDoNotUseUpTheReserve()

@@ -43,7 +43,7 @@ public sealed class ReaderRevocationTests
         disk.BeforeRead = null;
         reclaimThread.Start();
         SpinWait.SpinUntil(() => reclaimThread.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
-        file.OpenReader()!.Dispose(); // This recomputes which slots are retained.
+        file.OpenReader()!.Dispose(); // Opening and closing a reader makes the file recompute which slots are still in use.
         long whileReading = file.Slots.Busy.Count();
         resume.Set();
         readerThread.Join();

@@ -7,13 +7,14 @@ namespace RaftQueue.Pages.Tests;
 /// <summary>Measures the store's per-page metadata in the worst case and compares it with the documented cost.</summary>
 public sealed class TableMemoryTests(ITestOutputHelper output)
 {
-    private const int Pages = 262_000; // Nearly fills the capacity of the entry array at this size.
+    // Nearly fills the store's array of per-page entries, so that the array has almost no unused capacity.
+    private const int Pages = 262_000;
     private const int Resident = 3_000;
 
     /// <summary>
-    /// Builds the worst case for metadata: every page is in a committed checkpoint, has changed for a second checkpoint that is
-    /// nearly written, and has then changed again and been evicted. In addition, every block of the page table has a frozen page
-    /// that was resident when it changed.
+    /// Builds the worst case for per-page metadata: every page is in a committed checkpoint, has changed for a second checkpoint
+    /// that is nearly written, and has then changed again and been evicted. In addition, every block of the page table has a page
+    /// that changed in memory while the second checkpoint still needed its old content.
     /// </summary>
     [Fact]
     public void PageMetadataStaysWithinItsEstimateWhenAllPagesChangeDuringACheckpoint()
@@ -44,7 +45,9 @@ public sealed class TableMemoryTests(ITestOutputHelper output)
         while (writer.RunOnce()) { }
 
         Assert.Equal(CheckpointOutcome.Ready, writer.Outcome);
-        long entries = (Pages + 72L) * sizeof(ulong); // The capacity of the entry array, which is off the managed heap.
+        // The size in bytes of the store's array of per-page entries. It is added separately because the array is off the managed
+        // heap.
+        long entries = (Pages + 72L) * sizeof(ulong);
         double bytes = (graph.Add(file, store, writer) + entries) / (double)Pages;
         output.WriteLine($"{bytes:F1} bytes per page");
         Assert.InRange(bytes, PageStore.TableBytesPerPage * 0.8, PageStore.TableBytesPerPage);

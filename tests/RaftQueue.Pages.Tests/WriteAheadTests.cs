@@ -3,7 +3,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Tests dirty pages that a background loop writes ahead of their eviction, including pages that change while they are written.
+/// Tests dirty pages that a background loop writes to disk before they are evicted, including pages that change while they are
+/// written.
 /// </summary>
 public sealed class WriteAheadTests
 {

@@ -17,7 +17,7 @@ public sealed class EntryReadAheadTests
         long next = 1;
         for (int slice = 1; next <= Entries; slice++)
         {
-            // Each slice ends in the middle of the buffered entries, and more entries are committed by then.
+            // Each round commits more entries than it takes, so it leaves entries in the buffer for the next round.
             var committed = new LogIndex(Math.Min(Entries, slice * 70));
             Assert.True(ahead.TryRead(new LogIndex(next), committed));
             for (int i = 0; i < 60 && ahead.Take(committed) is { } entry; i++)

@@ -37,7 +37,8 @@ public sealed class FullDiskLeaderTests
         _cluster.StartAll();
         AwaitBalancedLeaders();
 
-        // Each transfer back to a shard's preferred leader lengthens the pause before the next one.
+        // Automatic rebalancing moves a shard back to its preferred leader and waits longer after each such move. Trigger several
+        // moves to build up that backoff.
         SimulatedNode full = _cluster[2];
         for (int i = 0; i < 4; i++)
         {
@@ -69,7 +70,8 @@ public sealed class FullDiskLeaderTests
         List<SimulatedNode> full = [.. cluster.Nodes.Where(node => node != leader)];
         foreach (SimulatedNode node in full)
             node.Disk.CapacityBytes = node.Disk.UsedBytes;
-        string payload = new('x', 5_000); // Filling a segment takes several heartbeats, as under a realistic load.
+        // With this payload size, filling a log segment takes several heartbeat intervals, as under a realistic load.
+        string payload = new('x', 5_000);
         CommandOutcome last = default;
         for (int i = 0; i < 5_000 && last.Reason != NotAppliedReason.DiskFull; i++)
             last = cluster.Enqueue(leader, "queue", payload);

@@ -21,13 +21,14 @@ public sealed class InterleavingTests
         cluster.Enqueue(leader, "work", "1");
         cluster.AwaitSameState();
         LogIndex before = Applied(leader);
-        // Hold the loop for less than four election timeouts, after which a node withdraws its lease requests (see
-        // UndeliveredLeaseTests).
+        // Stall the follower's apply loop for less than four election timeouts. After a longer stall, the node would withdraw its
+        // lease requests (see UndeliveredLeaseTests).
         follower.Loops!.Hold("apply", cluster.Clock.MonotonicMicroseconds + 1_000_000);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(follower, "work", 1, waitMs: 0).AsTask();
         cluster.RunUntil(() => Applied(leader) > before, "the leader has granted the lease");
 
-        // The leader no longer tracks this waiter, so the repeated request finds no job.
+        // Reconnecting makes the follower repeat its lease request. The leader has already served and forgotten the original, so
+        // it responds that no job is ready.
         int emptyResponses = 0;
         cluster.Network.Sent = (_, _, kind, _, payload) =>
         {
@@ -64,7 +65,7 @@ public sealed class InterleavingTests
         cluster.RunUntil(() => follower.Node!.IsReady && cluster.Network.IsConnected(leader.Id, follower.Id), "it is back");
         cluster.RunFor(500);
 
-        // The leader does not respond now, so only the stale reply could grant this read.
+        // Stall the leader, so that only the read index reply from before the follower's restart could let this read proceed.
         leader.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 150_000);
         Task<ReadOutcome> read = Read(follower).AsTask();
         cluster.RunFor(20);
@@ -85,7 +86,8 @@ public sealed class InterleavingTests
         cluster.Enqueue(leader, "second", "2");
         cluster.AwaitSameState();
 
-        // A lease command is proposed for each waiter's own job, but the first command takes both jobs.
+        // The leader proposes a lease command for each request and expects each to get one job, but the first command takes both
+        // jobs.
         Task<CommandOutcome> both = Lease(leader, ["first", "second"], 10, waitMs: 0);
         Task<CommandOutcome> second = Lease(leader, ["second"], 1, waitMs: 0);
         cluster.RunUntil(() => both.IsCompleted && second.IsCompleted, "both requests complete", 500);
@@ -102,7 +104,8 @@ public sealed class InterleavingTests
         SimulatedNode leader = cluster.AwaitLeader();
         for (int i = 0; i < 100; i++)
         {
-            // The waiter on both queues takes both jobs, although a command was already proposed for the second waiter.
+            // The request that waits on both queues takes both jobs, although the leader has already proposed a lease command for
+            // the second request.
             Task<CommandOutcome> both = Lease(leader, ["first", "second"], 10, waitMs: 30_000);
             cluster.RunFor(5);
             Task<CommandOutcome> second = Lease(leader, ["second"], 1, waitMs: 20);

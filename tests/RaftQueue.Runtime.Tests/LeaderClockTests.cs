@@ -32,7 +32,8 @@ public sealed class LeaderClockTests
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
 
-        // With fresh samples, the wrong clock is outvoted and the pause has no effect.
+        // Once the peers report their times again, they outvote the wrong local clock, so the 20 seconds without reports have no
+        // effect.
         ObservePeers(0);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);

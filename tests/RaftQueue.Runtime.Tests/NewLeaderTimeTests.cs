@@ -24,7 +24,8 @@ public sealed class NewLeaderTimeTests
         Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_slow, "work", "1").Kind);
         _slow.Clock.WallOffsetMs = SlowMs;
 
-        // By now, the followers' samples of each other's clocks are stale, and so is the newest entry's timestamp.
+        // Wait until the clock readings that the followers have from each other are stale, and so is the newest entry's
+        // timestamp.
         _cluster.RunFor(2 * SampleLifeMs);
     }
 

@@ -26,7 +26,8 @@ public sealed class RequestLifecycleTests
         cluster.RunFor(3_600_000);
         cluster.StartAll();
 
-        // Submit after every delivery, so that some request reaches the new leader together with the vote that elected it.
+        // Submit requests after every network delivery, so that one of them reaches the new leader together with the vote that
+        // elects it.
         long begun = cluster.Clock.MonotonicMicroseconds;
         long seen = 0;
         long submitted = 0;

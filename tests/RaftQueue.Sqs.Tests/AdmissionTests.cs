@@ -56,8 +56,8 @@ public sealed class AdmissionTests : IAsyncLifetime
             (await http.JsonAsync("DeleteMessage", $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[0]}}"}""")).Status
         );
         string delete = $"Action=DeleteMessage&QueueUrl=begun&ReceiptHandle={handles[1]}";
-        // The server parses a large form only after admitting the request, so it cannot recognize this one as a delete and
-        // rejects it as new work.
+        // The server parses a large form only after admitting the request, so it cannot recognize this one as a delete. At its
+        // connection limit, it therefore rejects the request as new work.
         Assert.Equal(503, (await http.FormAsync($"{delete}&Long={new string('x', 16 * 1024)}")).Status);
         Assert.Equal(200, (await http.FormAsync(delete)).Status);
         Assert.Equal(

@@ -269,8 +269,8 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
                 Of("QueueArn")
             )
         );
-        // Clients parse these as 32-bit integers and fail if they are missing. Messages are kept indefinitely unless a retention
-        // period is set.
+        // Clients parse these two attributes as 32-bit integers and fail if they are missing. Messages are kept indefinitely by
+        // default, so the retention period is reported as the largest such integer.
         Assert.Equal(("1048576", "2147483647"), (Of("MaximumMessageSize"), Of("MessageRetentionPeriod")));
         Assert.Null((await _http.GetReplyAsync("/v1/queues/told")).Json["settings"]!["defaults"]!["expireAfterMs"]);
 

@@ -155,7 +155,7 @@ public sealed class CrashEverywhereTests
         }
         catch (SimulatedCrashException)
         {
-            // Expected, unless the startup needed fewer operations.
+            // The injected crash is expected, unless the startup finished before reaching that disk operation.
         }
         finally
         {

@@ -19,7 +19,7 @@ public sealed class DiskFullTests
         long index = AppendUntil(fixture, 1, _ => wal.IsFull);
         Assert.Equal([true], fixture.Listener.Full);
 
-        // At least one full segment remains for finishing work in progress.
+        // When the log reports a full disk, its reserve still has at least one whole segment for finishing work in progress.
         long before = index;
         index = AppendUntil(fixture, index, last => fixture.Listener.Entries[^1].Index.Value < last);
         Assert.True(index - before > 15, $"only {index - before} entries fit in the reserve");

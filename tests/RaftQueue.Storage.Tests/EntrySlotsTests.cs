@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Storage.Tests;
 
-/// <summary>Compares the ring buffer with a list while it grows to thousands of entries and shrinks again.</summary>
+/// <summary>
+/// Compares <c>EntrySlots</c>, the log's in-memory ring buffer of entries, with a plain list while it grows to thousands of
+/// entries and shrinks again.
+/// </summary>
 public sealed class EntrySlotsTests
 {
     [Theory]

@@ -20,7 +20,7 @@ public sealed class HardStateTests
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, name), at, at % 8);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);
 
-            // The corrupt copy was rewritten, so corruption of the other copy must now be tolerated.
+            // Recovery rewrote the corrupt hard state file, so corruption of the other copy must now be tolerated.
             string other = name == "hardstate-a" ? "hardstate-b" : "hardstate-a";
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, other), 30, 1);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);

@@ -133,7 +133,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
 
     private void NoteReported(int shard, long index, long term)
     {
-        // Find the newest version that ends with this entry. Calls are processed in order, so nothing later has been written.
+        // Find the newest version of the expected log that ends with this entry. The log processes calls in order, so no later
+        // version has been written.
         int version = _versions[shard].FindLastIndex(log => log.Count > 0 && log.Keys.Max() == index && log[index] == term);
         Assert.True(version >= 0, $"shard {shard}: reported index {index} in term {term}, which was never the end of the log");
         _reportedVersion[shard] = Math.Max(_reportedVersion[shard], version);
@@ -245,7 +246,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
 
     private void Release(int shard, long index)
     {
-        // In production, entries are released by a checkpoint, which covers only durable entries. Wait until they are durable.
+        // In production, log entries are released for deletion only once a checkpoint covers them, and a checkpoint covers only
+        // durable entries. Wait until they are durable.
         while (_wal!.DurableIndex(new ShardId((ushort)shard)).Value < index)
         {
             _clock.AdvanceMs(20);

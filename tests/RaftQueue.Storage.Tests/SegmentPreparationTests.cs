@@ -28,12 +28,12 @@ public sealed class SegmentPreparationTests
         long before = fixture.Disk.CountOf(DiskOperation.Allocate);
         Assert.Equal(2, Spares(fixture).Count());
 
-        // The two spares and the rest of the current segment suffice, so the log loop allocates nothing even as the spares run
-        // out.
+        // The two preallocated spare segments and the rest of the current segment suffice, so the log loop allocates nothing even
+        // as the spares run out.
         long index = Append(fixture, 1, until: () => !Spares(fixture).Any());
         Assert.Equal(before, fixture.Disk.CountOf(DiskOperation.Allocate));
 
-        // The preparation loop replenishes the spares, one slice at a time.
+        // The preparation loop preallocates new spare segments, only part of a segment per iteration.
         Assert.True(fixture.Wal.Preparation.RunOnce() <= fixture.Clock.MonotonicMicroseconds);
         Assert.Equal(before + 1, fixture.Disk.CountOf(DiskOperation.Allocate));
         Assert.InRange(fixture.Disk.LengthOf(Assert.Single(Spares(fixture)))!.Value, 1, Options.SegmentBytes - 1);

@@ -28,7 +28,7 @@ public sealed class WalCorruptionTests
             Assert.Contains("000000000001.seg", hit.CorruptionReport, StringComparison.Ordinal);
             Assert.Equal([1, 2, 3], TestEntries.ReadAll(wal, 0).Select(entry => entry.Index.Value));
 
-            // The other shard had no entries in that batch.
+            // Shard 1 had no entries in the corrupted batch, so it lost nothing and its voting is not restricted.
             Assert.Null(wal.Recovered(Shard1).VoteFloor);
             Assert.Equal(4, TestEntries.ReadAll(wal, 1).Count);
         }

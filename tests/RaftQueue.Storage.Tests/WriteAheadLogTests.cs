@@ -136,7 +136,10 @@ public sealed class WriteAheadLogTests
         Assert.Null(wal.Recovered(Shard0).CorruptionReport);
     }
 
-    /// <summary>A checkpoint releases many segments at once, and new segments are needed soon afterwards.</summary>
+    /// <summary>
+    /// A checkpoint makes many log segments obsolete at once. New segments are needed soon afterwards, so the log must reuse the
+    /// old files instead of allocating new ones.
+    /// </summary>
     [Fact]
     public void SegmentsReleasedTogetherAreRecycledWithoutReallocation()
     {
@@ -172,7 +175,7 @@ public sealed class WriteAheadLogTests
         Assert.Contains(DiskOperation.Rename, operations);
         Assert.InRange(fixture.Disk.ListFiles(Path.Combine(WalFixture.Directory, "wal")).Count, 3, 9);
 
-        // Segments in excess of KeepSegments are deleted.
+        // Unneeded log segments are kept for reuse only up to the KeepSegments limit. The rest are deleted.
         wal = fixture.CrashAndOpen(CrashMode.PowerLoss);
         wal.Append(Shard0, TestEntries.Range(0, 1, index + 1, index + 400, 2000));
         fixture.Run();

@@ -37,7 +37,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     public long? CrashAtOperation { get; set; }
 
     /// <summary>
-    /// Gets or sets whether the test itself is inspecting the disk. While this is set, injected read errors are deferred.
+    /// Gets or sets whether the test itself is inspecting the disk. While this is set, reads do not trigger errors planned with
+    /// <c>FailNext</c>, so those errors remain for the code under test.
     /// </summary>
     public bool IsBeingInspected { get; set; }
 
@@ -470,8 +471,8 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
         }
 
         /// <summary>
-        /// Simulates the page cache: every second call succeeds, even if the device is broken, unless
-        /// <see cref="HasNothingInMemory"/> is set.
+        /// Simulates a non-blocking read from the OS page cache: every second call succeeds, even if the device is broken. All
+        /// calls fail if <see cref="HasNothingInMemory"/> is set.
         /// </summary>
         public bool TryReadNow(long offset, Span<byte> buffer)
         {

@@ -13,8 +13,8 @@ internal sealed class FakePage
     private byte _ghost;
     private List<(int From, int To)>? _corruption;
 
-    // The corrupted ranges of the medium's content. Tracked separately from those that readers see only while the page has
-    // unsynced writes.
+    // The corrupted byte ranges of the page as stored on the simulated device. They are tracked separately from the corrupted
+    // ranges that readers see, but only while the page has unsynced writes.
     private List<(int From, int To)>? _mediumCorruption;
 
     /// <summary>Gets the content that readers see. Callers must not modify it. Blank pages share one array of zeros.</summary>

@@ -35,7 +35,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     /// <summary>Gets the total number of loop iterations (slices) that have run.</summary>
     public long Slices { get; private set; }
 
-    /// <summary>Returns the number of slices that the loops with this name have run.</summary>
+    /// <summary>Returns the number of iterations that the loops with this name have run.</summary>
     public long SlicesOf(string name)
     {
         long slices = 0;
@@ -48,7 +48,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         return slices;
     }
 
-    /// <summary>Gets a hash of the time and loop of every slice. Identical runs have equal digests.</summary>
+    /// <summary>Gets a hash of which loop ran at which time, over all iterations. Identical runs have equal digests.</summary>
     public ulong Digest { get; private set; }
 
     public ILoopHandle Start(string name, ILoopBody body, bool lowPriority = false)
@@ -59,8 +59,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     }
 
     /// <summary>
-    /// Gets or sets a callback that receives a loop's name when the loop stalls as if in the middle of a slice (true) and when it
-    /// resumes (false).
+    /// Gets or sets a callback that receives a loop's name when the loop stalls as if in the middle of an iteration (true) and
+    /// when it resumes (false).
     /// </summary>
     public Action<string, bool>? StallChanged { get; set; }
 
@@ -90,7 +90,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     }
 
     /// <summary>
-    /// Until the given time, stalls the loops with this name after each slice. Simulates a disk on which every call is slow.
+    /// Until the given time, stalls the loops with this name after each iteration. Simulates a disk on which every call is slow.
     /// </summary>
     public void Slow(string name, long microsecondsPerSlice, long untilMicroseconds)
     {
@@ -119,7 +119,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
-    /// <summary>Runs one slice of a loop that is due. Returns false if no loop is due.</summary>
+    /// <summary>Runs one iteration of a loop that is due. Returns false if no loop is due.</summary>
     public bool RunSlice()
     {
         long now = clock.MonotonicMicroseconds;
@@ -148,8 +148,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     }
 
     /// <summary>
-    /// Runs slices until no loop is due at the current time or <paramref name="maxSlices"/> is reached. Returns the number of
-    /// slices that ran.
+    /// Runs loop iterations until no loop is due at the current time or <paramref name="maxSlices"/> is reached. Returns the
+    /// number of iterations that ran.
     /// </summary>
     public int RunUntilIdle(int maxSlices = 100_000)
     {

@@ -269,7 +269,10 @@ public sealed class TestQueueTests
         }
     }
 
-    /// <summary>Filters apply to a follow-up job like any other job.</summary>
+    /// <summary>
+    /// Job filters (<c>IJobFilter</c>) apply to a follow-up job, which a handler enqueues as it finishes, as they do to any other
+    /// job.
+    /// </summary>
     [Fact]
     public async Task AFollowUpJobIsEnqueuedWhenTheHandlerSucceeds()
     {

@@ -8,7 +8,10 @@ public sealed class ClusterSecretTests
     private const string Secret = "the secret of this cluster";
     private const string Next = "another secret, from today on";
 
-    /// <summary>The last two cases are the stages of a rolling secret rotation.</summary>
+    /// <summary>
+    /// The last two cases are the stages of a rolling rotation of the cluster secret: one node has the new secret and still
+    /// accepts the previous one, while the other has only the old or only the new one.
+    /// </summary>
     [Theory]
     [InlineData(Secret, null, Secret, null)]
     [InlineData(Next, Secret, Secret, null)]

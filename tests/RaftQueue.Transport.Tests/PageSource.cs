@@ -18,7 +18,8 @@ internal sealed class PageSource(int pages) : ITransferSource
     public bool HasNoCheckpoint { get; set; }
 
     /// <summary>
-    /// Gets the number of requests after which a reader's checkpoint disappears. Another one can then be opened.
+    /// Gets the number of requests that a reader serves before it reports its checkpoint as gone. Another checkpoint can then be
+    /// opened.
     /// </summary>
     public int GoneAfter { get; init; } = int.MaxValue;
 

@@ -73,7 +73,9 @@ internal sealed class RawPeer : IDisposable
         await SendHelloReplyAsync(self, target);
     }
 
-    /// <summary>Waits for the other side's hello, which proves that it has registered its dial as in progress.</summary>
+    /// <summary>
+    /// Waits for the other side's hello frame, which proves that it has recorded its outgoing connection attempt as in progress.
+    /// </summary>
     public async Task ExpectHelloAsync()
     {
         (FrameHeader header, _) = await ReadAsync()

@@ -62,7 +62,8 @@ public sealed class TcpPeerNetworkTests
         await two.DisposeAsync();
         await one.Handler.UntilAsync("disconnected");
 
-        // If both nodes dial concurrently, the abandoned dial appears as an unidentified caller.
+        // If both nodes connect to each other concurrently, the abandoned connection produces events without a peer id, so keep
+        // only the events of node 2.
         List<RecordingHandler.Event> ofTwo = one.Handler.Events.FindAll(item => item.Peer == two.Id);
         Assert.Equal("connected received disconnected", string.Join(" ", ofTwo.Select(item => item.What)));
         Assert.Equal("orderly", ofTwo[2].Text);

@@ -17,7 +17,8 @@ public sealed class LogDurabilityCheckerTests
         _checker.OnStored(Shard, incarnation, 10);
         _checker.OnStart(Shard, incarnation, One, 12, mayVote: true);
         _checker.OnStart(Shard, incarnation, One, 11, mayVote: false);
-        // A wiped node is a different incarnation, and each shard is tracked separately.
+        // Starting with an empty log is not a violation for a wiped node, which has a new incarnation (data directory id), or for
+        // another shard.
         _checker.OnStart(Shard, new Incarnation(8), One, 0, mayVote: true);
         _checker.OnStart(new ShardId(1), incarnation, One, 0, mayVote: true);
         var violated = Assert.Throws<PropertyViolatedException>(() =>

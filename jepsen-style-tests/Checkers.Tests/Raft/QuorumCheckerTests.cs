@@ -10,7 +10,8 @@ public sealed class QuorumCheckerTests
     private static readonly NodeId Three = new(3);
 
     /// <summary>
-    /// Node 3 rejoins with a new incarnation, which gives a joint membership of three incoming and two outgoing voters.
+    /// A joint membership in which node 3 rejoins with a new incarnation (data directory id). The new configuration has three
+    /// voters, and the old one has two.
     /// </summary>
     private static readonly JointQuorum Joint = new(
         [(One, IncarnationOf(1)), (Two, IncarnationOf(2)), (Three, IncarnationOf(9))],
@@ -97,7 +98,8 @@ public sealed class QuorumCheckerTests
             () => _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(1, old)]),
             "without a majority by the membership at 1, (1:0000000000000001 2:0000000000000002)"
         );
-        // Only the incoming voters have the entry, which is sufficient once the membership consists of them alone.
+        // Only a majority of the new configuration has the entry. That is insufficient during the joint membership, but
+        // sufficient once the old configuration has been removed.
         Fails(() => _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint)]), "by the membership at 10");
         _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(10, Joint), (13, Joint with { Outgoing = [] })]);
         _checker.OnCommit(Shard, 3, One, 12, from: 11, to: 12, [(5, Joint), (10, Joint with { Outgoing = [] })]);

@@ -28,7 +28,7 @@ public sealed class RaftCheckerTests
         _checker.OnHardState(Shard, incarnation, One, 3, Two);
         _checker.OnHardState(Shard, incarnation, One, 3, Two);
         Fails(() => _checker.OnHardState(Shard, incarnation, One, 3, One), "voted for both 2 and 1");
-        // A wiped node is a different incarnation.
+        // A wiped node has a new incarnation (data directory id), so its vote in the same term does not count as a second vote.
         _checker.OnHardState(Shard, new Incarnation(8), One, 3, One);
     }
 

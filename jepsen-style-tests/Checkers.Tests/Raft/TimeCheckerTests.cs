@@ -51,8 +51,8 @@ public sealed class TimeCheckerTests
     }
 
     /// <summary>
-    /// A forward step of cluster time must be checked against the nodes' clocks when it happens, because those clocks may have
-    /// changed by the time the next entry is stamped.
+    /// A forward jump of cluster time (the clock with which the leader timestamps log entries) must be checked against the nodes'
+    /// clocks when it happens, because those clocks may have changed by the time of the next entry.
     /// </summary>
     [Fact]
     public void AStepBetweenTwoEntriesIsCheckedWhenItHappens()
@@ -65,7 +65,8 @@ public sealed class TimeCheckerTests
         Fails(() => Stamps(Start + 61_114, afterMs: 2_000), "1 ms more than corrections may add");
         Fails(() => Stamps(Start + 60_887, afterMs: 2_000), "1 ms less than corrections may leave");
         Stamps(Start + 61_000, afterMs: 2_000);
-        // No majority agreed to this step.
+        // The clocks of a majority of the nodes do not support this jump, so the checker rejects the next timestamp that includes
+        // it.
         Shows(Start + 90_000, afterMs: 3_000, agreedMs: Start + 62_000);
         Fails(() => Stamps(Start + 91_000, afterMs: 4_000), "more than corrections may add");
     }
@@ -123,8 +124,8 @@ public sealed class TimeCheckerTests
     }
 
     /// <summary>
-    /// After a leader's process was paused, cluster time may catch up in one step. That step may come after the first new entry,
-    /// because a membership change can be stamped before the correction.
+    /// After a leader's process was paused, the clock with which it timestamps entries may catch up in one jump. The jump may
+    /// come after the first new entry, because a membership change can get its timestamp before the correction.
     /// </summary>
     [Fact]
     public void APauseMayBeCorrectedInOneStep()

@@ -33,8 +33,8 @@ public sealed class GroundTruth
     public IReadOnlyList<ShardGroundTruth> Shards { get; private set; } = [];
 
     /// <summary>
-    /// The discrepancies found, in log order: responses that differ from the model's (P6), rejected calls that are in the log,
-    /// and acknowledged calls that are missing from it (P1, P10).
+    /// The discrepancies found, in log order, each with the id of the violated property: responses that differ from the reference
+    /// model's (P6), rejected calls that are in the log, and acknowledged calls that are missing from it (P1, P10).
     /// </summary>
     public IReadOnlyList<(string Property, string What)> Differences => _differences;
 

@@ -19,7 +19,8 @@ public sealed class LogGrant
     public required string Worker { get; init; }
 
     /// <summary>
-    /// The incarnation of the node that sent the request. <c>Number</c> is that node's sequence number for the request.
+    /// The incarnation (data directory id) of the node that sent the lease request. <c>Number</c> is that node's sequence number
+    /// for the request.
     /// </summary>
     public required Incarnation Origin { get; init; }
 
@@ -39,11 +40,13 @@ public sealed class LogGrant
 
     /// <summary>
     /// What last ended the lease: the name of a call, such as "ack", or a cause, such as "revoke" or "expiry". It remains
-    /// "expiry" even if a late extend revived the lease. Null if the lease has not ended.
+    /// "expiry" even if the worker revived the expired lease by extending it. Null if the lease has not ended.
     /// </summary>
     public string? EndedBy { get; set; }
 
-    /// <summary>Whether the lease expired, regardless of any late call afterwards.</summary>
+    /// <summary>
+    /// Whether the lease expired, even if the worker still used its token afterwards, for example to extend it.
+    /// </summary>
     public bool HadExpired { get; set; }
 
     /// <summary>

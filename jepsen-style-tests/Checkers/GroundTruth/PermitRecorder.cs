@@ -22,7 +22,10 @@ internal sealed class PermitRecorder
 
     public List<LogPermit> Permits { get; } = [];
 
-    /// <summary>Returns the limits named by the producer and the default limits of the job's current queue.</summary>
+    /// <summary>
+    /// Returns the names of the rate and concurrency limits that apply to a job: those that its producer specified, and the
+    /// defaults of its current queue.
+    /// </summary>
     private static IEnumerable<string> LimitsOf(ModelJob job) => job.Spec.Limits.Union(job.Queue.Settings.DefaultLimits);
 
     private void Record(ModelJob job, bool isStart)

@@ -1,6 +1,8 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>Observations of a cluster that was restored from a backup and then drained.</summary>
+/// <summary>
+/// Observations of a cluster that was restored from a backup and then drained, meaning that its remaining jobs were processed.
+/// </summary>
 public sealed record RestoreRecord
 {
     /// <summary>A description of the backup, used in violation messages.</summary>
@@ -19,10 +21,14 @@ public sealed record RestoreRecord
     public IReadOnlyList<(ShardExchange Message, bool TookEffect)> Pending { get; init; } = [];
 
     /// <summary>
-    /// The jobs that are still blocked after the drain, each with whether it has a dependency that exists and has not succeeded.
+    /// The jobs that are still blocked after the restored cluster has processed its remaining jobs, each with whether it has a
+    /// dependency that exists and has not succeeded.
     /// </summary>
     public IReadOnlyList<(string Job, bool HasUnmetDependency)> Blocked { get; init; } = [];
 
-    /// <summary>The permits that each limit counts as in use after the drain.</summary>
+    /// <summary>
+    /// The number of jobs that each named limit still counts as running after the restored cluster has processed its remaining
+    /// jobs.
+    /// </summary>
     public IReadOnlyList<(string Limit, long Running)> Permits { get; init; } = [];
 }

@@ -89,7 +89,10 @@ public sealed class RunRecord
         return mayHaveDefault ? null : Model.ModelBackOff.BuiltIn;
     }
 
-    /// <summary>The replayed logs, which resolve calls with an unknown outcome; null if only the history is known.</summary>
+    /// <summary>
+    /// The result of replaying the Raft logs, which shows what happened to calls with an unknown outcome. Null if only the client
+    /// history is known.
+    /// </summary>
     public GroundTruth? Truth { get; init; }
 
     /// <summary>
@@ -130,7 +133,7 @@ public sealed class RunRecord
     /// </summary>
     public bool HasFewKeys { get; init; }
 
-    /// <summary>The time at which all faults had healed, or null if there was no heal phase.</summary>
+    /// <summary>The time at which the test had removed all injected faults, or null if the run had no such phase.</summary>
     public long? HealedNs { get; init; }
 
     /// <summary>
@@ -178,7 +181,7 @@ public sealed class RunRecord
             );
     }
 
-    /// <summary>Returns whether a finished job may have been made ready again between two indexes.</summary>
+    /// <summary>Returns whether a finished job may have been made ready again (revived) between two log indexes.</summary>
     /// <remarks>
     /// A manual retry revives a job in any final state, a bulk retry revives a dead or cancelled job, and a redrive revives a
     /// dead job. A dead or cancelled job may also be revived together with one of its dependencies.
@@ -223,7 +226,8 @@ public sealed class RunRecord
     }
 
     /// <summary>
-    /// Whether an operation with this action processed the job between two indexes. True if the log is not known.
+    /// Returns whether a bulk operation with this action processed the job between two log indexes. Returns true if the log is
+    /// not known, because it cannot be ruled out.
     /// </summary>
     private bool MayHaveBeenProcessed(BulkAction action, JobId job, LogIndex after, LogIndex through) =>
         Truth
@@ -237,8 +241,8 @@ public sealed class RunRecord
         ?? true;
 
     /// <summary>
-    /// Returns whether the job may have been given a new due time between two indexes, by a replacement under its unique key or
-    /// by a change.
+    /// Returns whether the job may have been given a new due time between two log indexes, either by an enqueue that replaced it
+    /// under its unique key or by a request that edited the job.
     /// </summary>
     /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
     public bool MayHaveNewDueTime(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
@@ -271,8 +275,8 @@ public sealed class RunRecord
             : null;
 
     /// <summary>
-    /// Returns whether a follow-up job of the call, possibly from another shard, may replace this job. The job's unique key is
-    /// known only if the history contains its enqueue.
+    /// Returns whether a follow-up job that the call enqueues, possibly from another shard, may replace this job by using the
+    /// same unique key. If the history lacks the job's enqueue, its key is unknown and any replacing follow-up counts.
     /// </summary>
     private bool MayReplace(Operation call, JobId job) =>
         call.FollowUps.Any(followUp =>
@@ -291,8 +295,8 @@ public sealed class RunRecord
     public ILookup<JobId, (Operation Call, RequestedJob Requested)> EnqueuesByJob => _enqueuesByJob.Value;
 
     /// <summary>
-    /// Returns whether the log contains a lease of the job between two grants that clients received. If so, the earliest time of
-    /// the later grant depends on that unreported lease instead of on the earlier grant.
+    /// Returns whether the log contains a lease of the job that no client received, between two leases that clients did receive.
+    /// If so, the earliest valid start of <c>later</c> depends on that unreported lease instead of on <c>earlier</c>.
     /// </summary>
     public bool WasLeasedBetween(JobId job, Grant earlier, Grant later) =>
         Truth?.GrantsByJob[job.Key()].Any(other => other.Fence > earlier.Fence && other.Fence < later.Fence) == true;

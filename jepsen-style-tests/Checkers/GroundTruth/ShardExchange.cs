@@ -9,12 +9,12 @@ namespace RaftQueue.Checkers;
 /// <summary>A message between shards, or the sender's confirmation that a message was received.</summary>
 /// <param name="Type">The type of the message; <see cref="CommandType.Delivered"/> for a confirmation.</param>
 /// <param name="Sender">The shard that sent the message.</param>
-/// <param name="Number">The sender's number for the message.</param>
+/// <param name="Number">The sequence number that the sending shard assigned to the message.</param>
 public readonly record struct ShardExchange(CommandType Type, ShardId Sender, ulong Number)
 {
     /// <summary>
-    /// Parses a command from a shard's log. Returns null unless it is a message from another shard that has an idempotency key,
-    /// or a delivery confirmation.
+    /// Parses a command from a shard's log as a message from another shard or as a delivery confirmation. Returns null for any
+    /// other command, and for a message without an idempotency key.
     /// </summary>
     public static ShardExchange? Read(ShardId shard, CommandType type, ReadOnlySpan<byte> body)
     {

@@ -11,7 +11,10 @@ namespace RaftQueue.Checkers;
 /// <summary>The result of replaying one shard's log.</summary>
 public sealed class ShardGroundTruth
 {
-    /// <summary>The approximate number of pages that the timers of one entry may free.</summary>
+    /// <summary>
+    /// The approximate number of state pages that one log entry may free when its timers fire. It is the tolerance for checking
+    /// that the store was really full when it rejected new work.
+    /// </summary>
     private const long PagesFreedPerEntry = 100;
 
     private readonly GroundTruth _truth;
@@ -56,7 +59,10 @@ public sealed class ShardGroundTruth
     /// <summary>The real store's hash after the last entry.</summary>
     public ulong StateHash { get; private set; }
 
-    /// <summary>The root hash over all of the real store's pages, at each log index for which an audit was requested.</summary>
+    /// <summary>
+    /// The hash over all pages of the real store's state, at each log index that the caller selected. The simulator compares
+    /// these hashes with those of the nodes.
+    /// </summary>
     public IReadOnlyDictionary<long, ulong> RootHashes => _rootHashes;
 
     /// <summary>
@@ -68,7 +74,10 @@ public sealed class ShardGroundTruth
     /// <summary>Every lease in the log, in order.</summary>
     public IReadOnlyList<LogGrant> Grants => _grants;
 
-    /// <summary>Every limit that applied to a lease in the log, in order.</summary>
+    /// <summary>
+    /// One record for each concurrency or rate limit that applied to each lease in the log, in log order, with the limit's
+    /// setting and usage at that time.
+    /// </summary>
     public IReadOnlyList<LogPermit> Permits { get; }
 
     /// <summary>The jobs created by recurring schedules, in order.</summary>
@@ -77,7 +86,9 @@ public sealed class ShardGroundTruth
     /// <inheritdoc cref="JobModel.RefusedFires"/>
     public IReadOnlyList<FiredJob> RefusedFires => _model.RefusedFires;
 
-    /// <summary>Counts how often more work was due than one entry may process.</summary>
+    /// <summary>
+    /// Counts how often more timers were due at once than one log entry may fire, so that the rest had to wait for later entries.
+    /// </summary>
     public ModelBacklog Backlog => _model.Backlog;
 
     /// <summary>
@@ -138,8 +149,8 @@ public sealed class ShardGroundTruth
             RecordFired(store, output);
             Apply(header, entry.Span, output.Codes, output.OperationSteps);
             CompareReads();
-            // Work that was deferred to a later entry is visible to readers until then, so the model must match in this state
-            // too.
+            // If the entry left due work for a later entry, readers can see the partly processed state, so compare the queues
+            // with the reference model now.
             if (store.HasDueWork)
                 CompareQueues(store);
         }
@@ -151,8 +162,9 @@ public sealed class ShardGroundTruth
     }
 
     /// <summary>
-    /// Checks that a <c>StateFull</c> rejection was justified. The page count in the middle of an entry cannot be observed, so
-    /// the check only requires the count before or after the entry to be close to the high-water mark.
+    /// Checks that the store was really out of space when it rejected new work with <c>StateFull</c>. The number of state pages
+    /// in the middle of a log entry cannot be observed, so the check only requires the number before or after the entry to be
+    /// close to the limit (the high-water mark).
     /// </summary>
     private void CheckStateFull(JobStore store, long pages, List<ResultCode> codes)
     {
@@ -247,8 +259,9 @@ public sealed class ShardGroundTruth
     }
 
     /// <summary>
-    /// Reconciles a call with its command in the log: a response must equal the model's, an unknown outcome is resolved, and a
-    /// rejected call must not be in the log.
+    /// Compares a client call with its command in the log. If the client got a response, it must equal the reference model's. If
+    /// the outcome was unknown, it is filled in from the model. A call that was rejected as not applied must not be in the log at
+    /// all.
     /// </summary>
     private void Reconcile(Operation call, string response)
     {
@@ -308,7 +321,7 @@ public sealed class ShardGroundTruth
         {
             (ModelJob job, bool created, bool? replaced) = effect.Enqueued[i];
             RequestedJob asked = call.Jobs[i];
-            // The job's slot is unknown because no client received it.
+            // No client received the job's id, so the storage slot that is part of the id is unknown. Use 0.
             asked.Job = new JobId(job.Sequence, Shard, 0);
             asked.Created = created;
             asked.Replaced = replaced;

@@ -45,8 +45,8 @@ public static class HistoryFile
                 Operation? operation = JsonSerializer.Deserialize<Operation>(text, Options);
                 if (operation is null)
                     throw new JsonException("null");
-                // The file format has one type, "fail", for all rejections. One that has a log index was decided by applying that
-                // entry.
+                // The file format records all rejections as "fail". A rejection with a log index was committed and then rejected
+                // by the state machine, so it counts as applied.
                 if (operation.End == OperationEnd.NotApplied && operation.Index > LogIndex.Zero)
                     operation.End = OperationEnd.Applied;
                 operations.Add(operation);

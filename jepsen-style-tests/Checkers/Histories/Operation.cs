@@ -92,7 +92,9 @@ public sealed class Operation
 
     public int Limit { get; init; }
 
-    /// <summary>For listings: the id of the call that requested the first page.</summary>
+    /// <summary>
+    /// For a paged queue listing: the id of the call that requested the first page, which links the pages of one listing.
+    /// </summary>
     public int FirstPage { get; init; }
 
     /// <summary>For listings: the names on the page.</summary>
@@ -106,7 +108,7 @@ public sealed class Operation
 
     public bool Dead { get; init; }
 
-    /// <summary>For changes: whether the call sets a new due time.</summary>
+    /// <summary>For a call that updates a job's fields: whether it sets a new due time.</summary>
     public bool IsTimed { get; init; }
 
     /// <summary>For reschedules and changes: the new payload, if any.</summary>
@@ -154,8 +156,9 @@ public sealed class Operation
     public string Worker { get; init; } = "";
 
     /// <summary>
-    /// A unique marker by which the call's command is found in the log if <c>Request</c> is unknown. The client sends it as the
-    /// trace context of an enqueue, or as the text of an ack, nack or extend.
+    /// A unique marker that identifies the call's command in the log when the node's request number (<c>Request</c>) is unknown.
+    /// The client sends the marker as the trace context of an enqueue, or as the result, error or progress text of an ack, nack
+    /// or extend.
     /// </summary>
     public string? Mark { get; init; }
 
@@ -166,7 +169,10 @@ public sealed class Operation
     [JsonIgnore]
     public bool WaitsForCapacity => Kind == OperationKind.Enqueue && WaitMs > 0;
 
-    /// <summary>Whether this lease request spans several shards. An empty response then applies only to the last shard.</summary>
+    /// <summary>
+    /// Whether this lease request names queues in several shards. The shards are queried in order, so the log index of an empty
+    /// response refers only to the last one.
+    /// </summary>
     public bool SpansShards { get; init; }
 
     [JsonIgnore]
@@ -200,7 +206,8 @@ public sealed class Operation
     public string? Refusal { get; set; }
 
     /// <summary>
-    /// The log index at which the call took effect or which a read observed. For a replay, the index of the original call.
+    /// The log index at which the call took effect or which a read observed. For a response that was replayed for a repeated
+    /// idempotency key, the index of the original call.
     /// </summary>
     public LogIndex Index { get; set; }
 
@@ -228,8 +235,8 @@ public sealed class Operation
     public string? Response { get; set; }
 
     /// <summary>
-    /// The incarnation of the node that received the call and that node's sequence number for it, if known. Together they
-    /// identify the call's command in the log.
+    /// Identifies the call's command in the log: the receiving node's incarnation (the random id of its data directory) and the
+    /// request number that the node assigned. Null if unknown.
     /// </summary>
     [JsonIgnore]
     public (Incarnation Origin, ulong Number)? Request { get; set; }
@@ -276,7 +283,9 @@ public sealed class Operation
     [JsonIgnore]
     public bool TokenAccepted => IsOnLease && IsOk && Status == TokenStatus.Ok;
 
-    /// <summary>Returns a copy of the request without its response, to be repeated by any client through any node.</summary>
+    /// <summary>
+    /// Returns a copy of the request without its response, so that any client can send it again through any node.
+    /// </summary>
     public Operation Repeat(int id, int client, int node, ShardId shard, long invokedNs, IReadOnlyList<Operation>? rows = null) =>
         new()
         {

@@ -1,6 +1,6 @@
 namespace RaftQueue.Checkers;
 
-/// <summary>The kind of a call: the <c>f</c> field of a history line.</summary>
+/// <summary>The kind of a client call, such as enqueue or ack. History files store it in the <c>f</c> field.</summary>
 public enum OperationKind
 {
     Enqueue,

@@ -42,7 +42,7 @@ public sealed class RequestedJob
     [JsonIgnore]
     public bool RunsAfterFailure { get; init; }
 
-    /// <summary>Gets whether the job is enqueued as dead.</summary>
+    /// <summary>Gets whether the job is created directly in the dead state instead of being queued to run.</summary>
     public bool IsDead { get; init; }
 
     /// <summary>Returns a copy of the request, without the fields from the response.</summary>
@@ -64,7 +64,9 @@ public sealed class RequestedJob
             IsDead = IsDead,
         };
 
-    /// <summary>Gets or sets the job id in the response: the new job, or the holder of the unique key.</summary>
+    /// <summary>
+    /// Gets or sets the job id in the response: the new job or, for a duplicate, the existing job that holds the unique key.
+    /// </summary>
     public JobId? Job { get; set; }
 
     public bool Created { get; set; }

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks P3: after an ack has taken effect, and until a manual retry does, the job is not leased, no read sees it unfinished,
-/// and no other call on one of its leases takes effect. O(n log n).
+/// Checks property P3: after an ack has taken effect, and until a manual retry does, the job is not leased, no read sees it
+/// unfinished, and no other call on one of its leases takes effect. O(n log n).
 /// </summary>
 public static class AckFinalChecker
 {
@@ -13,7 +13,8 @@ public static class AckFinalChecker
     {
         foreach (IGrouping<JobId, Operation> calls in record.CallsByJob)
         {
-            // Without the log, the position of a retry with an unknown outcome cannot be determined, so nothing can be checked.
+            // Skip the job if a manual retry has an unknown outcome and the log is unavailable. The retry may have made the job
+            // ready again at any time.
             if (record.Truth is null && calls.Any(call => call.Kind == OperationKind.Retry && call.IsOpen))
                 continue;
             List<Operation> retries =
@@ -23,7 +24,8 @@ public static class AckFinalChecker
             HashSet<ulong> acked = [];
             foreach (Operation ack in calls.Where(call => call.Kind == OperationKind.Ack && call.TokenAccepted && !call.Replayed))
             {
-                // A repeated ack reports success again, even after a retry.
+                // Check only the first ack of each lease. A repeated ack reports success again without any effect, even after a
+                // manual retry.
                 if (!acked.Add(ack.Fence))
                     continue;
                 Operation? retry = retries.Find(retry => retry.Index >= ack.Index);

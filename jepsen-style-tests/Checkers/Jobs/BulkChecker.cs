@@ -5,10 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks P16: a bulk operation (purge, redrive or bulk change) processes jobs in enqueue order, and moved jobs arrive in that
-/// order in any shard. How long an operation takes does not depend on the size of other operations. After a bulk cancel is
-/// accepted, no client gets a new lease of a job that matched, unless the job was retried since. Needs the log, which shows when
-/// an operation was accepted and what matched then.
+/// Checks property P16: a bulk operation (purge, redrive or bulk change) processes jobs in enqueue order, and moved jobs arrive
+/// in that order in any shard. How long an operation takes does not depend on the size of other operations. After a bulk cancel
+/// is accepted, no client gets a new lease of a job that matched, unless the job was retried since. Needs the log, which shows
+/// when an operation was accepted and what matched then.
 /// </summary>
 public static class BulkChecker
 {
@@ -52,8 +52,8 @@ public static class BulkChecker
                 $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}"
             );
 
-            // Upper bound on the duration: every log entry advances at least one operation by a turn, and each turn finds a job,
-            // processes a job or finishes scanning a queue.
+            // Compute an upper bound on the operation's duration in log entries. Every entry advances at least one running
+            // operation by one step ("turn"), which finds a job, processes a job or finishes scanning a queue.
             long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
             long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
             Require.That(

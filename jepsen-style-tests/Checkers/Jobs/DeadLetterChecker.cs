@@ -3,8 +3,9 @@ using RaftQueue.Checkers.Model;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks P13: a job that dies in a queue with a dead-letter queue either continues there exactly once or stays dead, whatever
-/// happens to the two queues' shards. The same holds for a moved job. Each shard's log shows one half of the move. O(n).
+/// Checks property P13: a job that dies in a queue with a dead-letter queue either continues there exactly once or stays dead,
+/// whatever happens to the two queues' shards. The same holds for a moved job. The source shard's log shows the job leaving, and
+/// the target shard's log shows it arriving. O(n).
 /// </summary>
 public static class DeadLetterChecker
 {

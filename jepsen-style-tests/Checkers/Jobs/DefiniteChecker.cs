@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks P2: the leases that the log grants to a request agree with the response that its client received. Requires the log.
-/// O(n).
+/// Checks property P2: the leases that the log grants to a request agree with the response that its client received. Requires the
+/// log. O(n).
 /// </summary>
 /// <remarks>
 /// These rules apply to a grant that was never reported to a client: <list type="bullet"> <item>No client uses it.</item> <item>A

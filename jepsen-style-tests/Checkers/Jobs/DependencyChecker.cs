@@ -5,10 +5,10 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P15: work that was enqueued with <c>dependsOn</c> is never leased before all its dependencies have succeeded (or ended, with
-/// <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering. Once the cluster
-/// is idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses requests and
-/// responses, not the model's rules for dependencies. O(n log n).
+/// Checks property P15: work that was enqueued with <c>dependsOn</c> is never leased before all its dependencies have succeeded
+/// (or ended, with <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering.
+/// Once the cluster is idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses
+/// requests and responses, not the model's rules for dependencies. O(n log n).
 /// </summary>
 public static class DependencyChecker
 {
@@ -57,7 +57,7 @@ public static class DependencyChecker
             return;
         }
 
-        // A dependency that had ended is leased again only after a retry.
+        // If the dependency was leased after the dependent job, it cannot have ended before, unless it was retried in between.
         Operation? later = record
             .GrantsByJob[edge.Dependency]
             .Select(pair => pair.Call)
@@ -80,7 +80,8 @@ public static class DependencyChecker
             .. edges.SelectMany(job => job).Select(edge => edge.Requested.Payload).Where(payload => payload.Length > 0),
         ];
 
-        // A repeated request whose outcome is unknown may have created a job that no response names.
+        // Ignore the payloads of enqueues with an unknown outcome. Such a request may have created a second job whose id no
+        // response contains, which would be mistaken for a copy.
         payloads.ExceptWith(UnknownEnqueues(record).Select(asked => asked.Payload));
         foreach ((Operation lease, Grant grant) in record.History.Grants)
         {
@@ -99,7 +100,8 @@ public static class DependencyChecker
         if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job)
             return;
 
-        // A request whose outcome is unknown may have added dependencies by replacing the job.
+        // An enqueue with an unknown outcome may have replaced the job through its unique key and added dependencies that the
+        // checker does not know, so skip the check.
         if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace))
             return;
         List<(Edge Edge, JobSnapshot? State)> dependencies =
@@ -112,7 +114,8 @@ public static class DependencyChecker
         );
         if (job.State == JobState.Blocked)
         {
-            // Only a retry leaves a job waiting for a dependency that is dead or cancelled.
+            // A blocked job needs an unfinished dependency. It may wait for a dead or cancelled one only if the blocked job
+            // itself was retried.
             bool hasReason = dependencies.Exists(one =>
                 one.State is { IsFinished: false }
                 || (
@@ -125,8 +128,8 @@ public static class DependencyChecker
             return;
         }
 
-        // The API does not revive a job together with its dependency if the job's unique key is in use or the dependency was
-        // acked late.
+        // A job that ended because a dependency failed is normally revived when that dependency is retried. The exceptions are a
+        // job whose unique key is in use and a dependency that succeeded through an ack after its lease had expired.
         bool isLeftBehind =
             !job.HasUniqueKey
             && dependencies.TrueForAll(one =>

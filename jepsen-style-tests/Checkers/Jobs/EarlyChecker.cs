@@ -4,13 +4,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P5: no job is leased before it is due. O(n log n).</summary>
+/// <summary>Checks property P5: no job is leased before it is due. O(n log n).</summary>
 /// <remarks>
 /// A due time is set by an enqueue, replacement, change, release or reschedule with a delay or a time, and by a nack with a
 /// delay. A nack without a delay implies the shortest backoff that the job's retry policy allows. The checker compares log
-/// timestamps exactly if the log is known, and also uses the harness clock, allowing for the lag of cluster time. A lease with
-/// <c>pullAheadMs</c> may be that much earlier, except for a job that was nacked. Delays are taken from the requests and the
-/// policy, not from what the server computed.
+/// timestamps exactly if the log is known, and also uses the harness clock, allowing for the lag of cluster time. A lease request
+/// with <c>pullAheadMs</c> may get a job that many ms before it is due, unless the job was nacked. Delays are taken from the
+/// requests and the policy, not from what the server computed.
 /// </remarks>
 public static class EarlyChecker
 {
@@ -190,8 +190,8 @@ public static class EarlyChecker
         int next = FirstAfter(grants, call.Index);
         if (next == grants.Count)
             return null;
-        // A lease request with pullAheadMs got the job in the same entry that set its due time, so the next grant belongs to
-        // another attempt.
+        // If the job was leased early (with pullAheadMs) in the same log entry that set its due time, the next grant belongs to a
+        // later attempt and is not bound by that due time.
         if (!call.IsOnLease && grants.Exists(one => one.Call.Index == call.Index))
             return null;
         (Operation lease, Grant grant) = grants[next];
@@ -203,8 +203,8 @@ public static class EarlyChecker
             || WasGrantedBetween(record, job, call, grant)
         )
             return null;
-        // Changing the due time leaves the token of an expired lease valid, and a late call with that token sets its own due
-        // time.
+        // Changing the due time leaves the token of an expired lease valid. If the worker then uses that token, its call may set
+        // a different due time, so the next grant cannot be checked.
         bool isLate =
             call.Kind == OperationKind.Change
             && record

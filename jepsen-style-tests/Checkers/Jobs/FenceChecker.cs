@@ -4,12 +4,13 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>Checks P2: leases of a job are mutually exclusive and fenced. O(n log n).</summary>
+/// <summary>Checks property P2: leases of a job are mutually exclusive and fenced. O(n log n).</summary>
 /// <remarks>
-/// Fences increase strictly along the log. A job is granted only when it is ready, or early to a request with <c>pullAheadMs</c>;
-/// a retry is never granted early. No call with fence k takes effect after a grant with a higher fence, or after the job was
-/// manually retried or replaced, except for repeats of the call that ended the lease. If a lease expires, at least 0.9 times the
-/// sum of its duration (as last extended) and the shortest backoff must pass on the harness clock before the next grant.
+/// Fences (the fencing numbers in lease tokens) increase strictly along the log. A job is granted only when it is ready, or early
+/// to a request with <c>pullAheadMs</c>; a retry is never granted early. No call with fence k takes effect after a grant with a
+/// higher fence, or after the job was manually retried or replaced, except for repeats of the call that ended the lease. If a
+/// lease expires, at least 0.9 times the sum of its duration (as last extended) and the shortest backoff must pass on the harness
+/// clock before the next grant.
 /// </remarks>
 public static class FenceChecker
 {
@@ -55,7 +56,10 @@ public static class FenceChecker
         }
     }
 
-    /// <summary>Checks that no call takes effect after a grant with a higher fence. Both lists must be in log order.</summary>
+    /// <summary>
+    /// Checks that no call on a lease takes effect after the job was leased again with a higher fencing token. Both lists must be
+    /// in log order.
+    /// </summary>
     private static void CheckLateCalls(List<(Operation Call, Grant Grant)> grants, List<Operation> calls)
     {
         int next = 0;
@@ -112,8 +116,8 @@ public static class FenceChecker
     }
 
     /// <summary>
-    /// Checks that a grant before the job's due time was requested with <c>pullAheadMs</c>, is within that horizon, and is not a
-    /// retry.
+    /// Checks a lease that was granted before the job's due time: the request must have allowed this with <c>pullAheadMs</c>, the
+    /// job must be due within that many ms, and it must not be waiting for a retry.
     /// </summary>
     private static void CheckPullAhead(RunRecord record, JobId job, Operation call, Grant grant, IEnumerable<Operation> before)
     {
@@ -159,7 +163,7 @@ public static class FenceChecker
         // An extend with an unknown outcome may have shortened the lease at any time.
         if (calls.Exists(call => call.Kind == OperationKind.Extend && call.IsOpen))
             return;
-        // A job's timeout may have cut the extension short.
+        // Prefer the actual expiry time to the requested duration, because the job's timeout may have cut the extension short.
         long? extendedMs = extend is null ? null : ends - record.StampOf(job, extend.Index) ?? extend.DelayMs;
         long leaseMs = extendedMs ?? earlier.Grant.LeaseMs;
         long from = extend?.InvokedNs ?? earlier.Call.InvokedNs;
@@ -175,7 +179,7 @@ public static class FenceChecker
         call.Kind switch
         {
             OperationKind.Nack or OperationKind.Release or OperationKind.Reschedule => call.IsOpen || call.TokenAccepted,
-            // An ack ends the job permanently. P3 checks grants that follow an ack.
+            // An ack ends the job permanently. `AckFinalChecker` reports any lease that follows an ack.
             OperationKind.Ack => call.IsOpen || call.TokenAccepted,
             _ => false,
         };

@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P13 for follow-up jobs and dependency notifications that cross shards: the target shard accepts each message exactly once,
-/// before the sender discards it. O(n).
+/// Checks property P13 for follow-up jobs and dependency notifications that cross shards: the target shard accepts each message
+/// exactly once, before the sender discards it. O(n).
 /// </summary>
 public static class FollowUpChecker
 {

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P7: the number of jobs of a group in progress never exceeds the group's concurrency, and jobs are first leased in the order in
-/// which they became due, unless they were pulled ahead. O(n log n).
+/// Checks property P7: the number of jobs of a group in progress never exceeds the group's concurrency, and jobs are first leased
+/// in the order in which they became due, unless they were leased before their due time with <c>pullAheadMs</c>. O(n log n).
 /// </summary>
 /// <remarks>
 /// A job is in progress from its first lease until it finishes, including backoff. This checker uses only requests and responses,
@@ -83,7 +83,8 @@ public static class GroupChecker
             Operation[] endings = [.. uses.Where(use => use.Kind != OperationKind.Extend && (use.TokenAccepted || use.IsOpen))];
             if (endings.Length > 0 && !uses.Exists(use => use.IsOpen))
             {
-                // Only an ack can take effect after the job has died because its lease expired.
+                // A call that ends the lease proves that the job was unfinished until then. The exception is an ack after the
+                // lease expired, which is accepted even if the job has died in the meantime.
                 bool isInTime = record.StampOf(job, endings[0].Index) < (extend?.ExpiresAtMs ?? grant.ExpiresAtMs);
                 if (isInTime || endings[0].Kind != OperationKind.Ack)
                     end = Math.Max(end, endings[0].Index.Value);
@@ -116,7 +117,7 @@ public static class GroupChecker
     {
         (Operation Call, Grant Grant) last = default; // the last lease among the jobs that became due earlier
         (Operation Call, Grant Grant) latest = default;
-        // No response reveals when a job with dependencies became due.
+        // Skip jobs with dependencies, because no response reveals when such a job became due.
         var firsts = group
             .Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Requested.DependsOn.Count > 0))
             .Select(job => record.GrantsByJob[job].FirstOrDefault())

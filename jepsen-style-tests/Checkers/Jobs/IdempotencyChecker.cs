@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P9: an idempotency key has a single outcome within its window, and no request, with or without a key, creates a job twice. O(n
-/// log n).
+/// Checks property P9: an idempotency key has a single outcome within its window, and no request, with or without a key, creates
+/// a job twice. O(n log n).
 /// </summary>
 /// <remarks>
 /// A single outcome means one set of jobs across all successful responses, one status per lease token, one response that is not a
@@ -16,8 +16,8 @@ public static class IdempotencyChecker
     public static void Check(RunRecord record)
     {
         var keyed = record.History.Operations.Where(call => call.IdempotencyKey is not null && call.IsOk);
-        // A call without a response may be the original that a later call replays. If the log is known, it resolves this for all
-        // calls except leases.
+        // Collect the keys of calls with an unknown outcome, because such a call may be the original whose result a later call
+        // replays. If the log is known, only lease requests can still have an unknown outcome.
         HashSet<(ShardId, string)> open =
         [
             .. record
@@ -79,8 +79,8 @@ public static class IdempotencyChecker
                 first = call;
             if (first is null || fresh || mayReplayOpen)
                 continue;
-            // The key had expired, so the call may be replaying a later outcome: that of a delayed duplicate of the original
-            // request, resent by its node.
+            // Do not compare with the first call if its idempotency key has expired. A node may have resent the original request
+            // after that, which stores a new outcome for this call to replay.
             if (HasKeyExpired(record, shard, first, call))
                 continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
@@ -97,8 +97,8 @@ public static class IdempotencyChecker
     }
 
     /// <summary>
-    /// Returns whether a replay matches the original: calls on tokens must repeat the original outcome, and a lease request must
-    /// return a subset of the original leases.
+    /// Returns whether the response replayed for an idempotency key matches the original. A call that presents lease tokens, such
+    /// as an ack, must repeat the original outcome, and a lease request must return a subset of the original leases.
     /// </summary>
     private static bool HasSameOutcome(Operation call, Operation first)
     {
@@ -122,8 +122,8 @@ public static class IdempotencyChecker
     /// </summary>
     private static bool HasKeyExpired(RunRecord record, ShardId shard, Operation first, Operation call)
     {
-        // A small key table may not store the keys of calls that finish work, because repeating such a call is harmless even
-        // without a key.
+        // If the run's idempotency key table is very small, treat the key of an ack or similar call as expired. The server may
+        // not have stored it, because repeating such a call is harmless even without a key.
         if (first.IsFinishing && record.HasFewKeys)
             return true;
         if (first.Kind == OperationKind.Lease)

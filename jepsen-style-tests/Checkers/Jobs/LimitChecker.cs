@@ -1,8 +1,9 @@
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P14: no job is leased beyond its queue's <c>concurrency</c>, or beyond the concurrency or rate of a named limit that the job
-/// or its queue names. This holds for every lease and late extend in the log, whatever path the job took. O(n).
+/// Checks property P14: no job is leased beyond its queue's <c>concurrency</c>, or beyond the concurrency or rate of a named
+/// limit that the job or its queue names. This holds for every lease in the log, and for every extend that restores an expired
+/// lease, whatever path the job took. O(n).
 /// </summary>
 public static class LimitChecker
 {

@@ -2,11 +2,11 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P6: a paged listing returns every queue that exists throughout the listing exactly once.</summary>
+/// <summary>Checks property P6: a paged listing returns every queue that exists throughout the listing exactly once.</summary>
 /// <remarks>
 /// Names increase strictly from page to page, so none appears twice. A complete listing must contain every queue with a job that
 /// was created before the first page was requested and still existed after the last page was returned (a queue disappears with
-/// its last job). Each stale page may be older than the previous one, so only the ordering is checked for stale listings.
+/// its last job). With stale reads, each page may reflect an older state than the previous one, so only the ordering is checked.
 /// </remarks>
 public static class ListingChecker
 {

@@ -3,11 +3,12 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P1: no acknowledged job is lost, no job appears that was not requested, and a rejected request never takes effect. O(n).
+/// Checks property P1: no acknowledged job is lost, no job appears that was not requested, and a rejected request never takes
+/// effect. O(n).
 /// </summary>
 /// <remarks>
-/// On every node, lost = accepted − (possibly finished by some call ∪ stored), and unexpected = seen − requested. Both sets must
-/// be empty.
+/// Every node must still store each accepted job, unless some call may have finished it, and every job that is seen must have
+/// been requested.
 /// </remarks>
 public static class LossChecker
 {
@@ -52,8 +53,8 @@ public static class LossChecker
                     continue;
                 if (!jobs.TryGetValue(id.Key(), out JobSnapshot? job))
                 {
-                    // The job's id is known only from the log, so the harness could not read the job at the end. P10 checks that
-                    // the nodes' states match the log.
+                    // The job's id is known only from the log, so the harness could not read the job at the end. A separate check
+                    // verifies that the nodes' states match the log.
                     if (enqueue.FoundInLog)
                         continue;
                     Require.That(MayHaveBeenRemoved(record, id, asked), $"P1: node {node} lost job {id} of {enqueue}");
@@ -75,7 +76,7 @@ public static class LossChecker
             OperationKind? needs = job.State switch
             {
                 JobState.Succeeded => OperationKind.Ack,
-                // P15 checks jobs that were cancelled with a dependency.
+                // A job that was cancelled because of a dependency needs no cancel call. `DependencyChecker` checks those jobs.
                 JobState.Cancelled when job.MovedTo is null && job.Reason != JobReason.Dependency => OperationKind.Cancel,
                 _ => null,
             };

@@ -3,11 +3,12 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P8: a client never sees a job's version decrease, and along the log a job makes only valid transitions. O(n log n).
+/// Checks property P8: a client never sees a job's version decrease, and along the log a job makes only valid transitions. O(n
+/// log n).
 /// </summary>
 /// <remarks>
 /// Equal versions have equal states. A finished job keeps its state unless it is retried
-/// (<see cref="RunRecord.MayHaveBeenRevived"/>) or its last lease expired and a late ack completes it.
+/// (<see cref="RunRecord.MayHaveBeenRevived"/>) or it died because its last lease expired and the worker then acks it anyway.
 /// </remarks>
 public static class MonotoneChecker
 {

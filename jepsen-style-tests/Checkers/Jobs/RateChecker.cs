@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P14: whenever a job of a queue with a <c>rate</c> starts, at most <c>permits</c> jobs, including this one, have started in the
-/// preceding <c>perMs</c>, even if the queue's settings changed in between. Checks every lease in the log. O(n).
+/// Checks property P14: whenever a job of a queue with a <c>rate</c> starts, at most <c>permits</c> jobs, including this one,
+/// have started in the preceding <c>perMs</c>, even if the queue's settings changed in between. Checks every lease in the log.
+/// O(n).
 /// </summary>
 public static class RateChecker
 {

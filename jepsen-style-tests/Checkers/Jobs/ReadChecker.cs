@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P6 (linearizability): the index of every call is at least the highest index of the calls that returned before it started. If
-/// the log is known, every response also equals the reference model's response at that index. O(n log n).
+/// Checks linearizability (property P6): the log index of every call is at least the highest index of the calls that returned
+/// before it started. If the log is known, every response also equals the reference model's response at that index. O(n log n).
 /// </summary>
 public static class ReadChecker
 {

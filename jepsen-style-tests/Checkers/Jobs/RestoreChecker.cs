@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P17: after a restore, every cross-shard effect (dependency, follow-up, dead letter, move, permit) has happened exactly once,
-/// no job is blocked forever, and no permit is lost. O(n).
+/// Checks property P17: after a restore, every cross-shard effect (dependency, follow-up, dead letter, move, permit) has happened
+/// exactly once, no job is blocked forever, and no permit is lost. O(n).
 /// </summary>
 public static class RestoreChecker
 {
@@ -27,7 +27,8 @@ public static class RestoreChecker
     private static void CheckEffects(RestoreRecord restore)
     {
         ILookup<bool, ShardExchange> before = restore.BeforeBackup.ToLookup(exchange => exchange.Type == CommandType.Delivered);
-        // The log also shows repeats that the receiver recognized. P13 checks that they had no effect in the original cluster.
+        // Count each message once, because the log also contains duplicates that the receiving shard ignored. Other checkers
+        // verify that those had no effect in the original cluster.
         ShardExchange[] effects =
         [
             .. before[false].Distinct(),

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P12: each occurrence of a recurring schedule enqueues exactly one job, across failovers, restarts and clock jumps. O(n²) in
-/// the number of calls on a schedule.
+/// Checks property P12: each occurrence of a recurring schedule enqueues exactly one job, across failovers, restarts and clock
+/// jumps. O(n²) in the number of calls on a schedule.
 /// </summary>
 /// <remarks>
 /// The expected occurrences are derived from the requests: one period after the schedule was put, and so on until it was put with
@@ -69,8 +69,8 @@ public static class ScheduleChecker
         long? everyMs = null;
         for (int i = 0; i < puts.Count; i++)
         {
-            // A PUT that keeps the period keeps the occurrences. Two PUTs in one entry are skipped because their order is unknown
-            // here.
+            // A PUT that does not change the schedule's period does not change its occurrence times. Two PUTs in one log entry
+            // are not checked, because their order is unknown here.
             if (puts[i].EveryMs == everyMs)
                 continue;
             everyMs = puts[i].EveryMs;

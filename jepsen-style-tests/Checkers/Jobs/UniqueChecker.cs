@@ -2,12 +2,12 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P4: at most one job holds a unique key in a queue at a time. O(n log n).</summary>
+/// <summary>Checks property P4: at most one job holds a unique key in a queue at a time. O(n log n).</summary>
 /// <remarks>
 /// An accepted job definitely holds its key from the return of its enqueue until the first call, or the earliest time, that may
-/// release the key according to its <c>until</c>. These intervals must be disjoint. A "duplicate" response must name a job that
-/// may hold the key at that time. Calls reveal this only for some jobs; if the log is known, <see cref="Model.UniqueWatch"/>
-/// checks every change of a job.
+/// release the key according to its <c>until</c> option, which sets how long the key is held. These intervals must be disjoint. A
+/// "duplicate" response must name a job that may hold the key at that time. Calls reveal this only for some jobs; if the log is
+/// known, <see cref="Model.UniqueWatch"/> checks every change of a job.
 /// </remarks>
 public static class UniqueChecker
 {
@@ -28,7 +28,8 @@ public static class UniqueChecker
             .SelectMany(call => call.Queues.Select(queue => (queue, call)))
             .OrderBy(pair => pair.call.InvokedNs)
             .ToLookup(pair => pair.queue, pair => pair.call, StringComparer.Ordinal);
-        // The queue's default expiry may release a key. Any setting requested before the job was created may apply.
+        // A job releases its unique key when it expires, and it may inherit its expiry from the queue. Collect the queue settings
+        // calls, because any that was sent before the job was created may apply.
         ILookup<string, Operation> settings = record
             .History.Operations.Where(call => call.Kind == OperationKind.PutQueue)
             .ToLookup(call => call.Queue, StringComparer.Ordinal);

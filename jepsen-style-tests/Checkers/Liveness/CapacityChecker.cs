@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P11 under load: a node never admits more work than its capacity. It rejects the excess and so stays available. O(1).
+/// Checks liveness under load (property P11): a node never admits more work than its capacity. It rejects the excess and so stays
+/// available. O(1).
 /// </summary>
 public static class CapacityChecker
 {

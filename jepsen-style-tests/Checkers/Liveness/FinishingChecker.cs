@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P11: calls that finish work are admitted even while new work is rejected. O(n).</summary>
+/// <summary>Checks liveness (property P11): calls that finish work are admitted even while new work is rejected. O(n).</summary>
 /// <remarks>
 /// An ack, nack, extend, release, reschedule or cancel is never rejected because the state, the queues, the idempotency key table
 /// or the log's disk is full. It is rejected as overloaded only if such calls alone use as much capacity as the node has for new

@@ -2,7 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P11 for timeliness: after all faults have healed, a job becomes ready promptly when it is due. O(n).</summary>
+/// <summary>
+/// Checks timeliness (property P11): after all faults have healed, a job becomes ready promptly when it is due. O(n).
+/// </summary>
 /// <remarks>
 /// The bound follows from the design: entries that process due work are proposed every 10 ms, each after the previous one has
 /// been applied, and a leadership transfer may still occur.

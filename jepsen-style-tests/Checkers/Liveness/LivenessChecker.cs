@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P11: after the faults heal, a call is acknowledged within the recovery time. After the drain, no node has an unfinished job,
-/// and all nodes have the same jobs. O(n).
+/// Checks liveness (property P11): after the faults heal, the cluster acknowledges a call within the allowed recovery time. After
+/// the harness has leased and acked all remaining jobs, no node has an unfinished job, and all nodes have the same jobs. O(n).
 /// </summary>
 public static class LivenessChecker
 {

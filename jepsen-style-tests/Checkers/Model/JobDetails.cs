@@ -11,7 +11,9 @@ public sealed record JobDetails
     public ulong Sequence { get; init; }
     public string Queue { get; init; } = "";
 
-    /// <summary>The fields that the state machine stores but never interprets.</summary>
+    /// <summary>
+    /// The job's fields that the state machine stores but never interprets, such as its type, tags and headers, as text.
+    /// </summary>
     public string Content { get; init; } = "{}";
     public JobState State { get; init; }
     public JobReason Reason { get; init; }

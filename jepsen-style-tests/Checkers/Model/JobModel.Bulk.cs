@@ -4,8 +4,8 @@ namespace RaftQueue.Checkers.Model;
 
 /// <summary>
 /// The reference model's bulk operations. The model selects all of an operation's jobs when the operation is accepted. It then
-/// follows the real store, which reports the jobs that each entry processed (see <see cref="End"/>). <see cref="BulkChecker"/>
-/// checks the order and the pace.
+/// processes each job in the log entry in which the real store reports having processed it (see <see cref="End"/>).
+/// <see cref="BulkChecker"/> checks that the store processes the jobs in order and quickly enough.
 /// </summary>
 public sealed partial class JobModel
 {

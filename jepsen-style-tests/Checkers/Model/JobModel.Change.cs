@@ -70,7 +70,8 @@ public sealed partial class JobModel
     {
         job.Retrying = false;
         WaitUntil(job, runAt, retry: false);
-        // The holder of an expired lease may still release the job, which must then wait for the new time.
+        // If a worker releases an expired lease of this job later, the job's due time is restored from this field, so it must
+        // hold the new time too.
         job.RunAtBeforeExpiry = runAt;
         job.DiesAt = job.StartedThisRun ? null : runAt + job.Spec.ExpireAfterMs;
     }

@@ -95,7 +95,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>Grants ready jobs from one queue.</summary>
-    /// <param name="overdueBudget">The remaining number of overdue timers that the request may process itself.</param>
+    /// <param name="overdueBudget">
+    /// How many more overdue timers this lease request may fire itself, when more timers are due than the log entry could fire.
+    /// </param>
     private void GrantReady(
         ModelQueue queue,
         List<ModelJob> granted,
@@ -150,9 +152,10 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether the job must not be granted because it has expired or a purge or bulk cancel has selected it. If
-    /// <paramref name="overdueBudget"/> allows, the expiry or operation is applied now. Otherwise <paramref name="mayContinue"/>
-    /// is false, and the request must stop searching this queue.
+    /// Returns whether the job must not be leased because it has expired or a purge or bulk cancel has selected it. If
+    /// <paramref name="overdueBudget"/>, the number of such jobs that this lease request may still process, is not used up, the
+    /// expiry or operation is applied now. Otherwise <paramref name="mayContinue"/> is false, and the request must stop searching
+    /// this queue.
     /// </summary>
     private bool IsExpiredOrClaimed(ModelJob job, ref int overdueBudget, out bool mayContinue)
     {
@@ -318,7 +321,10 @@ public sealed partial class JobModel
         return job;
     }
 
-    /// <summary>Creates a dead letter or a moved job. Such a job shows its unique key but never holds it.</summary>
+    /// <summary>
+    /// Creates the new job that replaces a dead-lettered or moved job in its target queue. Reads show the copy's unique key, but
+    /// the copy does not hold the key, so it never makes another job a duplicate.
+    /// </summary>
     private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) =>
         Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
 

@@ -13,12 +13,12 @@ public sealed partial class JobModel
     public ShardId Shard { get; init; }
 
     /// <summary>
-    /// The results of the store's moves in the current entry, in order, if available. Only the store knows whether it had enough
-    /// space.
+    /// The real store's result for each attempt to move a job to a dead letter queue in the current log entry, in order, if
+    /// available. The model needs them because only the store knows whether it had enough space.
     /// </summary>
     public Queue<ResultCode> MoveCodes { get; } = [];
 
-    /// <summary>Enqueues a job that died in another shard.</summary>
+    /// <summary>Enqueues, in a dead letter queue of this shard, a job that died in another shard.</summary>
     public string DeadLetter(ModelDeadLetter letter, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();

@@ -9,7 +9,10 @@ public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelDependency> _dependencies = [];
 
-    /// <summary>The jobs that the current enqueue has created or found so far.</summary>
+    /// <summary>
+    /// The jobs that the current enqueue batch has created, or found as duplicates, so far. Later jobs in the batch may depend on
+    /// them.
+    /// </summary>
     private readonly List<ModelJob> _earlier = [];
 
     /// <summary>The positions, within the current enqueue batch, of the jobs that later jobs in the batch depend on.</summary>
@@ -35,9 +38,11 @@ public sealed partial class JobModel
         return Accept(null, Rows(missing));
     }
 
-    /// <summary>Subscribes another shard to jobs of this shard.</summary>
+    /// <summary>
+    /// Subscribes another shard to the status changes of jobs in this shard, because its own jobs depend on them.
+    /// </summary>
     /// <param name="from">The subscribing shard.</param>
-    /// <param name="jobs">The jobs, each with the id under which the shard subscribes to it.</param>
+    /// <param name="jobs">The jobs, each with the id that the subscriber uses for that dependency.</param>
     /// <param name="key">The message's idempotency key.</param>
     public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
     {
@@ -135,8 +140,8 @@ public sealed partial class JobModel
         ];
 
     /// <summary>
-    /// Returns the dependencies that replacing the holder of a unique key would add to that job, or null if they cannot be added,
-    /// for example because it has already run or they could form a cycle.
+    /// Returns the dependencies that an enqueue adds to an existing job when it replaces that job through its unique key. Returns
+    /// null if they cannot be added, for example because the job has already run or they could form a cycle.
     /// </summary>
     private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
     {
@@ -185,8 +190,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns the dependency record that new dependents of a job in this shard refer to. The job may have been removed or may
-    /// never have existed.
+    /// Returns the record that tracks the status of a job in this shard for the jobs that depend on it, creating the record if
+    /// necessary. The job may have been removed or may never have existed.
     /// </summary>
     private ModelDependency DependencyOn(ulong sequence)
     {

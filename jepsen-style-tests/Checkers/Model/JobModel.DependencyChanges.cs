@@ -7,7 +7,8 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     /// <summary>
-    /// Marks a <c>NotifyDependents</c> timer that ends the retention of a dependency's outcome instead of notifying a dependent.
+    /// Marks a <c>NotifyDependents</c> timer as one that does not notify a dependent job. Instead, it ends the period for which a
+    /// dependency's outcome is retained for dependents that have yet to be enqueued.
     /// </summary>
     private const int HoldEnds = 1;
 
@@ -140,7 +141,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Records a dependency's current status on a dependent job. Returns the state in which a blocked job must end if the
-    /// dependency has failed or is lost; otherwise null.
+    /// dependency has failed, or was removed or moved without having succeeded; otherwise null.
     /// </summary>
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {

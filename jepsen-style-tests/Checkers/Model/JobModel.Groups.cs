@@ -15,7 +15,8 @@ public sealed partial class JobModel
     private const int MaxSkippedAhead = 100;
 
     /// <summary>
-    /// Maps a group name to the store's id for it. The id affects only the order in which groups receive additional slots.
+    /// Maps a group name to the real store's id for it. The id affects only the order in which groups may start more jobs after
+    /// <c>groupConcurrency</c> is raised.
     /// </summary>
     public Func<string, long> GroupNumber { get; set; } = static _ => 1;
 
@@ -46,7 +47,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Gives a due job a slot in its group. Returns false, and blocks the job, if it must wait for other jobs of the group.
+    /// Lets a due job occupy one of its group's concurrency slots. Returns false, and blocks the job, if it must wait for other
+    /// jobs of the group.
     /// </summary>
     private bool TryEnterGroup(ModelJob job)
     {

@@ -14,7 +14,7 @@ public sealed partial class JobModel
     /// </summary>
     public Func<IReadOnlyList<string>, long> WaitListNumber { get; set; } = static _ => 1;
 
-    /// <summary>Raised when a late extend restores a worker's lease.</summary>
+    /// <summary>Raised when a worker extends a lease that has already expired, which makes the lease active again.</summary>
     public event Action<ModelJob>? Resumed;
 
     public ModelLimits Limits { get; } = new();
@@ -37,8 +37,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Formats the queue as a read returns it. Jobs that a limit holds back count in <c>oldestReadyAgeMs</c>, and <c>heldBy</c>
-    /// names up to ten limits.
+    /// Formats the queue as a read returns it. Ready jobs that wait for a concurrency or rate limit count toward
+    /// <c>oldestReadyAgeMs</c>, and <c>heldBy</c> lists up to ten of the limits that they wait for.
     /// </summary>
     public string TextOf(ModelQueue queue)
     {

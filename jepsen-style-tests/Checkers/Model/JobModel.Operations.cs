@@ -112,7 +112,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Ends an entry by applying the operation steps that the store reports in <see cref="ApplyOutput.OperationSteps"/>.
+    /// Ends a log entry by advancing the running purges, redrives and bulk changes as the real store did: each step in
+    /// <see cref="ApplyOutput.OperationSteps"/> processes one job or completes an operation.
     /// </summary>
     public void End(IEnumerable<(ulong Operation, ulong Sequence)> steps)
     {
@@ -137,7 +138,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether a queue can be removed automatically because it has no jobs, held keys, settings or pending work.
+    /// Returns whether a queue can be removed automatically because it has no jobs, unique keys in use, settings or pending work.
     /// </summary>
     private bool IsGone(ModelQueue queue) =>
         queue.Enqueued > 0

@@ -15,8 +15,8 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Called when a worker polls the queue. Selects the queue's first job that needs permits from several limits (the nominee)
-    /// and places a claim on each of those limits, unless an earlier job has one. A claim reserves permits only after a younger
-    /// job has overtaken the nominee.
+    /// and registers it with each of those limits (a claim), unless an earlier job is registered with one of them. Permits are
+    /// reserved for the nominee only after a younger job has started ahead of it.
     /// </summary>
     private void Nominate(ModelQueue queue)
     {
@@ -48,8 +48,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Called after a job has taken its permits. If it took a limit's last permit ahead of an earlier job that has claimed that
-    /// limit and needs more permits, permits are reserved for the earlier job from now on.
+    /// Called after a job has taken its permits. If it took a limit's last permit while an earlier job that needs more permits is
+    /// registered as waiting for that limit, permits are reserved for the earlier job from now on, so that it is not starved.
     /// </summary>
     private void RecordOvertaking(ModelJob job)
     {
@@ -66,8 +66,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Places the job's claim on each of its limits until the given time. A rate permit is reserved only once the job could get
-    /// all its concurrency permits and the permits of all rates with a longer period.
+    /// Registers the job with each of its limits until the given time, so that permits can be reserved for it and younger jobs
+    /// cannot starve it. A rate permit is reserved only once the job could get all its concurrency permits and the permits of all
+    /// rates with a longer period.
     /// </summary>
     private void Claim(ModelJob job, long untilMs)
     {

@@ -98,8 +98,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Sets the timer for the schedule's next occurrence, but only once the occurrence after it is known. The missed-run policy
-    /// "one" needs both, because it skips a missed occurrence if the following one was missed too.
+    /// Sets the timer for the schedule's next occurrence, but only once the occurrence after it is known. The policy that runs
+    /// only one of several missed occurrences needs both, because it skips a missed occurrence if the following one was missed
+    /// too.
     /// </summary>
     private void UpdateTimer(ModelSchedule schedule)
     {
@@ -136,8 +137,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether a job counts for the overlap policy "skip": any unfinished job of this schedule, however it was started.
-    /// Jobs of a deleted schedule with the same name do not count.
+    /// Returns whether the job is an unfinished job of this schedule, however it was started. With the overlap policy "skip",
+    /// such a job makes the schedule skip its next occurrence. Jobs of a deleted schedule with the same name do not count.
     /// </summary>
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
         job.Schedule == schedule.Name && job.Sequence > schedule.FirstNumber && !job.IsRemoved && !job.State.IsFinished();

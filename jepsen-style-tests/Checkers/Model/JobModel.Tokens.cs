@@ -150,7 +150,8 @@ public sealed partial class JobModel
         }
         else if (delayMs > 0 || job.RunAt > Now)
         {
-            // A job that was pulled ahead waits for its original due time again.
+            // A job that was leased before its due time (with pullAheadMs) and is released without a delay waits for that due
+            // time again.
             if (delayMs == 0)
                 Coverage.Add(
                     $"{by} before its due time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}"
@@ -181,7 +182,8 @@ public sealed partial class JobModel
         RestoreLease(job);
         if (verb == "extend")
             Resumed?.Invoke(job);
-        // The expiry of the lease has already been counted as a failure in the totals.
+        // The lease's expiry was already counted in the queue's failure total. Undo that, so that the late nack does not count
+        // the same attempt twice.
         if (verb == "nack")
             job.Queue.Failed--;
         return true;

@@ -4,8 +4,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// The reference model of one shard: the queue semantics of sections 3 and 4 of the API specification, implemented from that
-/// specification with simple collections.
+/// The reference model of one shard: an independent implementation of the queue semantics (sections 3 and 4 of the API
+/// specification) with simple collections, against which the real store is compared.
 /// </summary>
 /// <remarks>
 /// Each command method returns the same text that <see cref="ResultText"/> produces from the store's result. This type is not
@@ -71,7 +71,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// <summary>Raised when a job becomes due, at <see cref="Now"/>.</summary>
     public event Action<ModelJob>? CameDue;
 
-    /// <summary>The effects of the last command, in addition to its response.</summary>
+    /// <summary>
+    /// What the last command did: the jobs that it enqueued or leased, and the status of each lease token that it presented.
+    /// </summary>
     public ModelEffect Last { get; private set; } = new();
 
     /// <summary>
@@ -90,7 +92,10 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     public long Index { get; set; }
 
-    /// <summary>The time at which the next timer or operation step is due.</summary>
+    /// <summary>
+    /// The time at which the next timer is due or, at the latest, the current time if a purge, redrive or bulk change still has
+    /// work to do.
+    /// </summary>
     public long NextDue => HasRunningOperations ? Math.Min(Now, NextTimerAt) : NextTimerAt;
 
     private long NextTimerAt =>
@@ -129,9 +134,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     public ModelCoverage Coverage { get; } = new();
 
     /// <summary>
-    /// Whether timers are still due after this entry has used up its limit of <see cref="MaxTimersPerEntry"/>. During such a
-    /// backlog, a job's overdue timers fire when a command accesses the job. Other jobs stay unchanged, also for readers, until a
-    /// later entry.
+    /// Whether timers are still due after this log entry has fired the maximum number, <see cref="MaxTimersPerEntry"/>. During
+    /// such a backlog, a job's overdue timers fire when a command accesses the job. Other jobs stay unchanged, also for readers,
+    /// until a later entry.
     /// </summary>
     private bool HasTimerBacklog => _timerBudget == 0 && NextTimerAt <= Now;
 
@@ -231,8 +236,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>
-    /// Returns the job after bringing it up to date with the current time, or null if it does not exist or should have been
-    /// removed by now.
+    /// Fires the job's overdue timers, such as its lease expiry, and returns the job. Returns null if it does not exist or should
+    /// have been removed by now.
     /// </summary>
     private ModelJob? Touch(ulong sequence)
     {
@@ -246,8 +251,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>
-    /// Fires one job's overdue timers. Becoming ready is excluded, because that must happen in order with the other jobs of the
-    /// queue.
+    /// Fires one job's overdue timers, such as its lease expiry. The timer that makes the job ready is excluded, because the jobs
+    /// of a queue must become ready in order.
     /// </summary>
     private void Settle(ModelJob job)
     {
@@ -494,8 +499,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         RemoveFromLists(job);
         LeaveGroup(job);
 
-        // After removal, the job is visible only as the duplicate that an enqueue returns while the job's uniqueness window
-        // lasts. That response omits these fields.
+        // A removed job stays visible in only one way: while its unique key's window lasts, an enqueue with that key returns it
+        // as the duplicate. That response omits these fields.
         job.Payload = job.Result = job.Progress = null;
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;

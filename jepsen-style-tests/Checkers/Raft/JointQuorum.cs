@@ -5,7 +5,10 @@ namespace RaftQueue.Checkers;
 /// <summary>
 /// The voters that form a quorum: a majority of the voters and, during joint consensus, also a majority of the outgoing voters.
 /// </summary>
-/// <param name="Voters">The voting nodes, each with the incarnation in which its vote counts.</param>
+/// <param name="Voters">
+/// The voting nodes, each with its incarnation (the random id of its data directory). A vote counts only if it comes from that
+/// incarnation.
+/// </param>
 /// <param name="Outgoing">The outgoing voters; empty if the membership is not joint.</param>
 public sealed record JointQuorum(
     IReadOnlyList<(NodeId Id, Incarnation Life)> Voters,

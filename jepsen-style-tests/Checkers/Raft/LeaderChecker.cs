@@ -3,8 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P11 for leaders, checked on periodic observations: a node leads only for a bounded time while its disk or its apply loop is
-/// stalled, and work that is due by cluster time happens within a bounded time while there is a leader able to process it. O(1).
+/// Checks the liveness of leaders (property P11) from periodic observations: a node leads only for a bounded time while its disk
+/// or its apply loop is stalled, and work that is due, such as making a delayed job ready, happens within a bounded time while
+/// there is a leader able to process it. O(1).
 /// </summary>
 public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
 {
@@ -46,8 +47,8 @@ public sealed class LeaderChecker(long maxStuckMs, long maxLateMs)
     }
 
     /// <summary>
-    /// Records that a node is not the leader or was not scheduled to run, which restarts the measurement of how long its due work
-    /// has been waiting.
+    /// Records that a node is not the leader or did not get to run. This resets the timer that measures how long the node, as
+    /// leader, has left due work unprocessed.
     /// </summary>
     public void ObserveInactive(ShardId shard, NodeId node) => _late.Remove((shard, node));
 }

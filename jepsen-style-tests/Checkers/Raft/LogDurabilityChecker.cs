@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// P10 across restarts: a node that restarts with the same incarnation either still has all committed entries that it had stored
-/// durably, or does not vote. O(1).
+/// Checks Raft safety (property P10) across restarts: a node that restarts with the same data directory either still has all
+/// committed entries that it had stored durably, or does not vote. O(1).
 /// </summary>
 public sealed class LogDurabilityChecker
 {

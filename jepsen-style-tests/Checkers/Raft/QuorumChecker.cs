@@ -2,7 +2,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P10 for quorums, checked online against the messages that nodes send. Each check is O(members).</summary>
+/// <summary>
+/// Checks that elections and commits have a quorum (property P10), using the messages that nodes send during the run. Each check
+/// is O(members).
+/// </summary>
 /// <remarks>
 /// A leader must have received votes from a majority of the voters (during joint consensus, of both the incoming and the outgoing
 /// voters). The entries that it commits must have been acknowledged to it in its term by such majorities, and must end with an

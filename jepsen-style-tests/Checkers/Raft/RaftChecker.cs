@@ -2,11 +2,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P10: Raft's safety properties, checked online. Each check is O(1).</summary>
+/// <summary>Checks Raft's safety properties (property P10) during the run. Each check is O(1).</summary>
 /// <remarks>
-/// There is at most one leader per term. Each incarnation of a node votes at most once per term, even across restarts. Terms
-/// never decrease. Committed entries never change, and every leader has them. Two logs with an entry of the same term at the same
-/// index are identical up to that index. Equal applied indexes imply equal state hashes and equal pages.
+/// There is at most one leader per term. A node votes at most once per term, even across restarts, for as long as it keeps its
+/// data directory. Terms never decrease. Committed entries never change, and every leader has them. Two logs with an entry of the
+/// same term at the same index are identical up to that index. Equal applied indexes imply equal state hashes and equal pages.
 /// </remarks>
 public sealed class RaftChecker
 {
@@ -83,7 +83,7 @@ public sealed class RaftChecker
 
     /// <summary>
     /// Records the hash of all pages of a node's state or checkpoint at an index, and checks it against any hash reported earlier
-    /// for that index. An empty node id denotes the replayed log.
+    /// for that index. An empty node id means that the hash comes from the checker's own replay of the log.
     /// </summary>
     /// <returns>True if the hash was compared with one reported by a different source.</returns>
     public bool OnPagesHash(ShardId shard, NodeId node, long index, ulong hash)

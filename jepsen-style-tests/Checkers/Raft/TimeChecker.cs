@@ -2,13 +2,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
-/// <summary>P5 for cluster time, checked online against the timestamps that leaders assign. O(1) per entry.</summary>
+/// <summary>
+/// Checks that cluster time, the clock with which leaders timestamp log entries, advances steadily (property P5). O(1) per entry.
+/// </summary>
 /// <remarks>
-/// A term starts with a single step to the last timestamp or, if that is later, to the median of a majority's wall clocks. After
-/// that, the offset added to the leader's monotonic clock changes by at most 10% of the elapsed time, regardless of a minority's
-/// wall clocks. Between any two entries of a term, timestamps therefore advance by 0.9 to 1.1 times the elapsed monotonic time.
-/// The leader steps forward if and only if a majority's clocks agree that it is far behind. Timestamps never decrease along a
-/// log.
+/// At the start of a term, cluster time jumps once to the last timestamp or, if that is later, to the median of a majority's wall
+/// clocks. After that, the offset added to the leader's monotonic clock changes by at most 10% of the elapsed time, regardless of
+/// a minority's wall clocks. Between any two entries of a term, timestamps therefore advance by 0.9 to 1.1 times the elapsed
+/// monotonic time. Cluster time jumps forward if and only if a majority's clocks agree that it is far behind. Timestamps never
+/// decrease along a log.
 /// </remarks>
 public sealed class TimeChecker
 {
@@ -39,8 +41,9 @@ public sealed class TimeChecker
     private const long MinSlewPercent = 4;
 
     /// <summary>
-    /// A leader violates P5 if its time fails to converge in this many consecutive samples. Fewer are tolerated, because a leader
-    /// that has just heard from a majority, or was paused, may not have started to correct its time yet.
+    /// The check fails if a leader's cluster time does not move toward the median of a majority's clocks in this many consecutive
+    /// samples. Fewer are tolerated, because a leader that has just heard from a majority, or was paused, may not have started to
+    /// correct its time yet.
     /// </summary>
     private const int MaxStalledSamples = 3;
 
@@ -74,8 +77,8 @@ public sealed class TimeChecker
     /// <summary>Checks the timestamp of a subsequent entry of a leader's term.</summary>
     /// <param name="ownMicroseconds">The leader's monotonic clock.</param>
     /// <param name="isCorrected">
-    /// Whether the leader has applied the corrections that were due. Before a membership entry, a correction of 10% of a pause
-    /// may still be pending.
+    /// Whether the leader applied all pending clock corrections before it assigned the timestamp. False for a membership entry:
+    /// if the leader was paused, a correction of up to 10% of the pause may still be pending.
     /// </param>
     /// <param name="agreedMs">Returns the latest time that a majority's clocks may have reached.</param>
     public void OnTimestamp(
@@ -122,8 +125,8 @@ public sealed class TimeChecker
     }
 
     /// <summary>
-    /// Records a leader's cluster time after each of its actions, so that a forward step is checked against the wall clocks at
-    /// the time of the step. The clocks may change again before the next entry reveals the step.
+    /// Records a leader's cluster time after each of its actions, so that a forward jump of that time is checked against the wall
+    /// clocks when it happens. The clocks may change again before the next entry's timestamp reveals the jump.
     /// </summary>
     /// <param name="timeMs">The leader's cluster time.</param>
     /// <param name="ownMicroseconds">The leader's monotonic clock.</param>
@@ -137,7 +140,8 @@ public sealed class TimeChecker
         long fastest = Fastest(ownMicroseconds - clock.At);
         if (!MayStep(timeMs, clock.Min + slowest, clock.Max + fastest, agreedMs))
             return;
-        // Treat the step as if it had happened at the last entry.
+        // Shift the bounds recorded for the last entry as if cluster time had already jumped then, so that the next timestamp is
+        // checked relative to the new time.
         _termClocks[shard] = clock with { Min = Min(timeMs) - slowest, Max = Max(timeMs) - fastest };
     }
 
@@ -182,12 +186,15 @@ public sealed class TimeChecker
         );
     }
 
-    /// <summary>Records that the leader does not know a majority's clocks, so its time does not have to converge.</summary>
+    /// <summary>
+    /// Records that the leader has no clock readings from a majority, so its cluster time is not required to move toward their
+    /// median for now.
+    /// </summary>
     public void ResetConvergence(ShardId shard) => _samples.Remove(shard);
 
     /// <summary>
-    /// Returns whether a time is a legitimate forward step: it is beyond the reach of slewing, the jump exceeds the step
-    /// threshold, and a majority's clocks have reached that time.
+    /// Returns whether cluster time has legitimately jumped forward to this time: gradual correction cannot explain it, the jump
+    /// exceeds the threshold <c>StepMs</c>, and a majority's clocks have reached that time.
     /// </summary>
     private static bool MayStep(long timeMs, long min, long max, Func<long> agreedMs) =>
         timeMs * Millisecond > max && (timeMs - StepMs) * Millisecond > min && timeMs <= agreedMs();
@@ -210,7 +217,7 @@ public sealed class TimeChecker
     /// <param name="Max">The upper bound.</param>
     private readonly record struct TermClock(long Term, NodeId Leader, long At, long StampMs, long Min, long Max);
 
-    /// <summary>The most recent convergence sample of a leader's time.</summary>
+    /// <summary>The most recent comparison of a leader's cluster time with the median of a majority's clocks.</summary>
     /// <param name="Side">1 if behind the median, -1 if ahead of it, 0 if near it.</param>
     /// <param name="Times">The number of consecutive samples in which the time did not converge.</param>
     private readonly record struct ConvergenceSample(long Term, NodeId Leader, long At, long TimeMs, int Side, int Times);

@@ -53,7 +53,10 @@ public sealed class ClockFaultTests
         Assert.Equal(before + 1_001_000, clock.MonotonicMicroseconds);
     }
 
-    /// <summary>Elections depend only on durations, on which drifting clocks agree closely enough.</summary>
+    /// <summary>
+    /// Tests that clock drift causes no leader change. Elections depend only on durations, which drifting clocks still measure
+    /// accurately enough.
+    /// </summary>
     [Fact]
     public void DriftingClocksCauseNoLeaderChange()
     {

@@ -32,7 +32,8 @@ public sealed class CorruptionFaultTests
     }
 
     /// <summary>
-    /// Terms change quickly, hard state copies are corrupted in every way, and nodes crash while writing new copies.
+    /// Tests that a node keeps its hard state (term and vote) if one of its two copies on disk is corrupted in any way, while
+    /// terms change quickly and nodes crash in the middle of writing it.
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]

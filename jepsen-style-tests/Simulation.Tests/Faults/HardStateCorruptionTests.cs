@@ -61,7 +61,8 @@ public sealed class HardStateCorruptionTests : IDisposable
         Corrupt(DiskCorruptionKind.Stale, (0, slot));
         foreach (DiskCorruptionKind way in Enum.GetValues<DiskCorruptionKind>())
             Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, (1, slot))));
-        // Each file has two slots. The slot with the older generation may still be corrupted, because the node does not load it.
+        // Each hard state file has two slots, an older and a newer one. The simulator may still corrupt the older slot, because
+        // the node does not load it.
         Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (0, 1 - slot))));
         Assert.False(Restarts());
     }

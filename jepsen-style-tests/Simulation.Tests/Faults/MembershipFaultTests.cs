@@ -43,8 +43,8 @@ public sealed class MembershipFaultTests
     }
 
     /// <summary>
-    /// A paused leader would start the change when it resumes, possibly after the simulator has chosen a majority based on the
-    /// earlier memberships.
+    /// The simulator must not request a membership change from a paused leader. The leader would start the change only when it
+    /// resumes, possibly after the simulator has used the earlier membership to choose a majority of nodes.
     /// </summary>
     [Fact]
     public void APausedLeaderAcceptsNoMembershipChange()

@@ -107,7 +107,8 @@ public sealed class StateDivergenceFaultTests
     }
 
     /// <summary>
-    /// Returns the calls that were served from the state or through the log between two times of the run, excluding stale reads.
+    /// Returns the calls that the cluster served between two times of the run, in seconds. Stale reads are excluded, because a
+    /// node serves them without a leader.
     /// </summary>
     private static IEnumerable<Operation> Served(SeedRun run, int fromSecond, int toSecond)
     {

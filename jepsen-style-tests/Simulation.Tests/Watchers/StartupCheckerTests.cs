@@ -82,7 +82,8 @@ public sealed class StartupCheckerTests : IDisposable
         Flip("/data/hardstate-a", CorruptedParts.HardState);
         Flip("/data/hardstate-b", CorruptedParts.HardState);
         Assert.True(Starts());
-        // This time the checker has not seen that both copies were bad.
+        // Restart the node without letting the checker inspect its disk first. The checker then does not know that both copies of
+        // the term and vote were corrupt, and must report their loss.
         _cluster.Crash(One, CrashMode.ProcessDeath);
         _checker.BeforeStart(_cluster[2]);
         _cluster.Start(One);

@@ -11,7 +11,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>A single node without faults that starts from a backup, long after the idempotency window has passed.</summary>
+/// <summary>
+/// A fault-free, single-node cluster that is restored from a backup. Its clock is set far enough ahead that all idempotency keys
+/// of the original cluster have expired.
+/// </summary>
 internal sealed class RestoredCluster : IDisposable
 {
     private const long DrainMs = 600_000;

@@ -61,7 +61,10 @@ internal sealed partial class ClientRequests
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }
 
-    /// <summary>Requests leases on burst jobs, timed to expire at the moment when the burst's unleased jobs expire.</summary>
+    /// <summary>
+    /// Requests leases on jobs of the burst (a large set of jobs that all become due together). The leases are timed to expire at
+    /// the same moment as the burst's unleased jobs.
+    /// </summary>
     private ClientCall BurstLease(Burst burst, int maxJobs, long waitMs)
     {
         Operation operation = new()
@@ -105,7 +108,10 @@ internal sealed partial class ClientRequests
         ]);
     }
 
-    /// <summary>Returns a unique key that a job of the initial batches holds, provided that its enqueue succeeded.</summary>
+    /// <summary>
+    /// Returns a unique key that one of the burst's initial jobs holds, provided that its enqueue succeeded, so that a new job
+    /// with this key is a duplicate.
+    /// </summary>
     private string TakenKey(Burst burst) =>
         $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}."
         + $"{2 * _random.NextBelow(burst.Jobs / 2)}";

@@ -28,7 +28,9 @@ internal sealed partial class ClientRequests
         return OnLeases(kind, OneIn(3) ? WithOthers(grant) : [grant], OneIn(4) ? OwnKey : null);
     }
 
-    /// <summary>Returns the grant together with further grants from the same shard.</summary>
+    /// <summary>
+    /// Returns the given lease together with up to four leases on other jobs of the same shard, for use in one batch call.
+    /// </summary>
     private List<Grant> WithOthers(Grant first)
     {
         List<Grant> grants = [first];

@@ -270,7 +270,7 @@ internal sealed partial class ClientRequests(
                 queues.Add(other);
         }
 
-        // Each segment contains consecutive queues of the same shard.
+        // Split the queues into segments of consecutive queues of the same shard. The node sends one lease command per segment.
         var runs = new List<List<string>>();
         foreach (string queue in queues)
         {
@@ -280,8 +280,8 @@ internal sealed partial class ClientRequests(
         }
 
         bool keyed = runs.Count == 1 && OneIn(6);
-        // If a shard is queried twice with another shard in between, it was empty at two log positions but the response names
-        // only one. Such a response is not checked.
+        // If a shard is queried twice with another shard in between, an empty response means that it had no job at two log
+        // indexes, but the response reports only one index. Such a response is not checked.
         bool isAskedTwice = runs.DistinctBy(run => ShardOf(run[0])).Count() < runs.Count;
         Operation operation = new()
         {
@@ -318,7 +318,8 @@ internal sealed partial class ClientRequests(
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, disconnect.Token).AsTask();
-        // A request that spans shards sends further commands later. Those are identified by the worker name.
+        // Record the request number only for a single-shard request. A request that spans shards sends further commands later, so
+        // its commands are found in the log by the worker name.
         if (segments.Count == 1)
             RecordRequestNumber(operation, node, before);
         return new ClientCall(operation, node, disconnect) { Command = asked };

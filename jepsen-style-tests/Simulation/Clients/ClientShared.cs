@@ -151,8 +151,8 @@ internal sealed class ClientShared
     }
 
     /// <summary>
-    /// Returns an edge-case grant. In order of preference: one whose job's payload has since changed, one that was pulled ahead,
-    /// or the most recently expired one (ignoring extends).
+    /// Removes and returns a lease that is likely to hit an edge case. In order of preference: one whose job's payload has since
+    /// changed, one that was granted before the job's due time, or the most recently expired one (ignoring extends).
     /// </summary>
     public Grant? TakeEdgeCaseGrant(long nowMs)
     {

@@ -36,7 +36,10 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
         }
     }
 
-    /// <summary>Waits for a lease and a job read on one node while the job is enqueued and acked through another.</summary>
+    /// <summary>
+    /// Sends a waiting lease request and a waiting job read to one node while the job is enqueued and acked through another, and
+    /// checks that both complete promptly.
+    /// </summary>
     /// <returns>The outcome, or the reason why the check was skipped.</returns>
     private string VerifyNode(SimulatedNode node, SimulatedNode other, string queue)
     {

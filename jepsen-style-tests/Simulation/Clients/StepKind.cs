@@ -40,12 +40,18 @@ internal enum StepKind
     /// <summary>Sends a lease request that waits for the burst's jobs.</summary>
     BurstWait,
 
-    /// <summary>Acts on the burst's jobs just as they become due.</summary>
+    /// <summary>Makes calls on the jobs of a <c>Burst</c> (many jobs with identical timing) just as they become due.</summary>
     BurstDue,
 
-    /// <summary>Acts on the burst's jobs just as their leases, keys and lifetimes expire.</summary>
+    /// <summary>
+    /// Makes calls on the jobs of a <c>Burst</c> (many jobs with identical timing) just as the jobs, their leases and their
+    /// unique keys expire.
+    /// </summary>
     BurstEnd,
 
-    /// <summary>Acts on the burst's jobs just as their retention ends.</summary>
+    /// <summary>
+    /// Makes calls on the jobs of a <c>Burst</c> (many jobs with identical timing) just as their retention ends and they are
+    /// removed.
+    /// </summary>
     BurstEvict,
 }

@@ -12,7 +12,7 @@ namespace RaftQueue.Simulation;
 /// <param name="Queues">The number of queues, named q0, q1 and so on.</param>
 /// <param name="ThinkMs">The average pause between a client's calls.</param>
 /// <param name="BigPercent">
-/// The percentage of enqueues with payloads of up to 200 KB, which trigger checkpoints and transfers.
+/// The percentage of enqueues with payloads of up to 200 KB, which trigger checkpoints and their transfer to other nodes.
 /// </param>
 internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkMs, int BigPercent)
 {
@@ -65,7 +65,10 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>The cluster-wide limits and job defaults with which the run's nodes are configured.</summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
-    /// <summary>The numbers of the steps that the shrinker has removed. Skipping them does not change the other steps.</summary>
+    /// <summary>
+    /// The numbers of the client steps that were removed while shrinking a failing run to a minimal one. Skipping them does not
+    /// change the other steps.
+    /// </summary>
     public IReadOnlyList<int> LeftOut { get; init; } = [];
 
     /// <summary>The large set of jobs that all become due at the same time in this run, or null if the run has none.</summary>
@@ -103,7 +106,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// </summary>
     public bool HasNamedLimits => Limits && Burst is null;
 
-    /// <summary>The names and patterns under which limits are configured.</summary>
+    /// <summary>The names and wildcard patterns of the named concurrency and rate limits that clients configure.</summary>
     public static IReadOnlyList<string> LimitSettings { get; } = ["stripe", "rated", "customer:*", "customer:2"];
 
     /// <summary>All queues that clients use. The burst's queue is included only if there is a burst.</summary>
@@ -119,7 +122,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     {
         Workload generated = WithOperations(DrawSteady(shards, streams), streams.Open("operations"));
         generated = generated with { Limits = streams.Open("limits").NextBelow(LimitsOneIn) == 0 };
-        // The schedules' queue is permanent, so with a low queue limit it could block all other queues.
+        // Use recurring schedules only with the default limit on the number of queues. The schedules' queue is never removed, so
+        // under a low limit it could prevent all other queues from being created.
         bool hasQueueCapacity = generated.Settings.MaxQueues == new ReplicatedSettings().MaxQueues;
         generated = generated with
         {
@@ -239,7 +243,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         + $"{(TakesBackups ? "backups, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
-    /// One seed in four has busy clients. The others make a few calls per second, which leaves time for more seeds.
+    /// Picks the average pause between a client's calls, in ms. One seed in four gets short pauses. In the others, clients make
+    /// only a few calls per second, so that those runs finish faster and more seeds can be tested.
     /// </summary>
     private static long DrawThink(SplitMix64 random)
     {
@@ -247,7 +252,10 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         return generated < 250 ? 5 + (generated / 4) : 100 + ((generated - 250) / 2);
     }
 
-    /// <summary>Replaces a small share of the steps with operator actions.</summary>
+    /// <summary>
+    /// Replaces a small share of the client steps with operator actions, such as purges, redrives, manual retries and bulk
+    /// changes.
+    /// </summary>
     private StepKind Operating(StepKind generated, SplitMix64 random) =>
         !Operates
             ? generated
@@ -277,8 +285,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
 
     private static ReplicatedSettings DrawSettings(SplitMix64 random)
     {
-        // Use a short horizon, so that within one run delayed jobs move between districts (the groups of pages in which jobs are
-        // stored by due time).
+        // The store groups delayed jobs into sets of pages (districts) by due time, up to a horizon. Use a short horizon, so that
+        // jobs move between districts within one run.
         long horizonMs = 3_000 + random.NextBelow(37_000);
         long pagesPerDistrict = 1 + random.NextBelow(8);
         var defaults = new ReplicatedSettings();
@@ -299,7 +307,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             MaxQueues = isSmall && random.NextBelow(3) == 0 ? 1 + random.NextBelow(3) : defaults.MaxQueues,
             StateHighWaterPages = isFull ? 30 + random.NextBelow(300) : 0,
             DefaultKeepFinished = random.NextBelow(2) == 0 ? 5 + random.NextBelow(100) : defaults.DefaultKeepFinished,
-            // Finished jobs must expire, or a full state would stay full.
+            // If the run limits the size of the state, finished jobs must be removed soon. Otherwise the state would stay full
+            // and reject all new work.
             DefaultKeepMs = isFull || random.NextBelow(2) == 0 ? 2_000 + random.NextBelow(20_000) : defaults.DefaultKeepMs,
             IdempotencyWindowMs = random.NextBelow(2) == 0 ? 5_000 + random.NextBelow(20_000) : defaults.IdempotencyWindowMs,
             DefaultLeaseMs = 500 + random.NextBelow(5_000),

@@ -11,6 +11,6 @@ internal enum NetworkEffect
     /// <summary>A later message arrived first.</summary>
     Overtaken,
 
-    /// <summary>A chunk was delayed, along with everything after it on its connection.</summary>
+    /// <summary>A write to a connection was delayed, along with everything after it on that connection.</summary>
     Late,
 }

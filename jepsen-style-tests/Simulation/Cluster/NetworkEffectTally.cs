@@ -14,7 +14,7 @@ internal sealed class NetworkEffectTally
 
     public void Count(NetworkEffect kind) => _times[(int)kind]++;
 
-    /// <summary>Returns the number of added runs in which the effect occurred.</summary>
+    /// <summary>Returns how many of the runs merged into this tally had the effect at least once.</summary>
     public int RunsWith(NetworkEffect kind) => _runs[(int)kind];
 
     public void Add(NetworkEffectTally run)

@@ -38,14 +38,18 @@ internal sealed class SimulatedClock(FakeClock shared) : IClock
     /// </summary>
     public void SleepUntil(long trueMicroseconds) => (_ownBase, _trueBase) = (MonotonicMicroseconds, trueMicroseconds);
 
-    /// <summary>Converts a true monotonic time to this clock's time.</summary>
+    /// <summary>
+    /// Converts a time on the simulator's shared monotonic clock ("true time") to the time that this node's drifting clock shows
+    /// then.
+    /// </summary>
     public long ToOwn(long trueMicroseconds) =>
         trueMicroseconds > long.MaxValue / 4
             ? trueMicroseconds
             : _ownBase + Scaled(trueMicroseconds - _trueBase, Million + DriftPpm, Million);
 
     /// <summary>
-    /// Returns the earliest true time at which this clock reaches the given time. Values that mean "never" are unchanged.
+    /// Returns the earliest time on the simulator's shared clock ("true time") at which this node's clock reaches the given time.
+    /// Values that mean "never" are unchanged.
     /// </summary>
     public long ToTrue(long ownMicroseconds) =>
         ownMicroseconds > long.MaxValue / 4

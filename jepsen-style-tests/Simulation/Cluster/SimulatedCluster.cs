@@ -151,7 +151,8 @@ internal sealed class SimulatedCluster : IDisposable
                 $"P11: not within {ms} ms of virtual time: {what}{(OmitsTimelineFromErrors ? "" : $"\n{History}")}"
             );
 
-            // Stop at the next poll: if all nodes are down, nothing happens until the condition restarts them.
+            // Advance time only up to the next poll. If all nodes are down, there are no events, and only the polled callback can
+            // restart the nodes.
             Step(everyMs > 0 ? Math.Min(pollAt, end) : end);
         }
     }

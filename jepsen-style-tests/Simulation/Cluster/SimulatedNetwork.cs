@@ -55,13 +55,15 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     /// <summary>A hash of every chunk's send time, sender, receiver and bytes.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>The latency of each transfer request, in addition to the time that its bytes take.</summary>
+    /// <summary>
+    /// The latency of each request in a checkpoint transfer between nodes, in addition to the time needed to send its bytes.
+    /// </summary>
     public long TransferMicroseconds { get; set; } = 300;
 
-    /// <summary>The bytes of pages and page tables that transfers have carried.</summary>
+    /// <summary>The total bytes of state pages and page tables that checkpoint transfers between nodes have carried.</summary>
     public long TransferBytes { get; set; }
 
-    /// <summary>Called before a node responds to a transfer request.</summary>
+    /// <summary>Called before a node responds to a peer's request for checkpoint data.</summary>
     public Action<NodeId>? BeforeTransferResponse { get; set; }
 
     /// <summary>Rewrites the checkpoint metadata that the sender of a transfer announces.</summary>
@@ -161,7 +163,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
             Path(from, to);
         foreach (NetworkPath? path in _paths)
         {
-            // This includes the paths of nodes that are currently down.
+            // Faults are also cleared on the paths of nodes that are currently down.
             if (path is null || (where is not null && !where(path.From, path.To)))
                 continue;
             path.Cuts = 0;
@@ -379,7 +381,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     /// <summary>
-    /// Delivers the oldest chunk in flight, whichever chunk's timer fired, because a connection preserves order.
+    /// Delivers the oldest write in flight on the stream. A connection preserves order, so this applies even if the arrival timer
+    /// of a later write fired first.
     /// </summary>
     private void Arrive(SimulatedStream stream)
     {
@@ -401,7 +404,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         }
     }
 
-    /// <summary>Delivers the chunks that were held back, once the clog or pause has ended.</summary>
+    /// <summary>Delivers the data that was held back while the network path was stalled or the receiver was paused.</summary>
     private void Release(SimulatedStream stream)
     {
         if (!stream.IsOpen || stream.IsDeadEnd || Find(stream.Path.To) is not { } receiver)

@@ -22,7 +22,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     private Node? _node;
     private Func<string>? _lastLoop;
 
-    /// <summary>The node's clocks, derived from true time.</summary>
+    /// <summary>The node's wall and monotonic clocks, which may be offset or drift from the simulator's shared clock.</summary>
     public SimulatedClock Clock { get; } = new(clock);
 
     /// <summary>The process is suspended until this time.</summary>
@@ -67,7 +67,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
 
     /// <summary>
     /// The parts of the disk in which the current process may find injected corruption, whether it was present at startup or
-    /// injected since. Failures that it can cause are not violations.
+    /// injected since. The checkers accept a failure of the node that this corruption can explain.
     /// </summary>
     public CorruptedParts CorruptedParts { get; set; }
 

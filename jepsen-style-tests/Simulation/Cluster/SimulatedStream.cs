@@ -54,8 +54,8 @@ internal sealed class SimulatedStream : IDisposable
     public Queue<InFlightBytes> InFlight { get; } = new();
 
     /// <summary>
-    /// The number of chunks in <see cref="InFlight"/> that are due but held back, because the receiver is paused or the path is
-    /// clogged.
+    /// The number of writes in <see cref="InFlight"/> that are due but held back, because the receiver is paused or a fault has
+    /// stalled the network path.
     /// </summary>
     public int Held { get; set; }
 

@@ -164,8 +164,9 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
             buffer[Path.Random.NextBelow(contents)] ^= (byte)(1 << (int)Path.Random.NextBelow(8));
         TransferReadResult? response = SimulatedNetwork.ThroughCodec(sent).ToResult(names);
         Require.That(response is not null, $"P10: a transfer response from node {from} can be decoded");
-        // An open checkpoint has every page in its table, unless the disk was corrupted. A node that repairs its own pages may
-        // request any page.
+        // Report a missing page: a checkpoint that is open for sending has every page in its page table, unless the disk was
+        // corrupted. Repair transfers are exempt, because a node that repairs its own pages may request pages that the sender
+        // does not have.
         bool lacks = !_isRepair && !response.IsGone && response.Found.Contains(false);
         if (lacks)
             network.PageMissing?.Invoke(from);

@@ -9,8 +9,8 @@ namespace RaftQueue.Simulation;
 /// sequence.
 /// </summary>
 /// <remarks>
-/// The faults stay within the same fault model as seeded runs: only the clocks named in the plan are wrong, and no clock drifts
-/// more than the guarantees allow.
+/// The faults stay within the same fault model as seeded runs: only the clocks that the run's <c>SeedPlan</c> names are wrong,
+/// and no clock drifts more than the guarantees allow.
 /// </remarks>
 internal static class FaultGenerator
 {

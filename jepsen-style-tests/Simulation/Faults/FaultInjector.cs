@@ -76,7 +76,7 @@ internal sealed class FaultInjector
 
     public DiskFaults Disks { get; }
 
-    /// <summary>The check of the nodes whose disks were still corrupt when all faults healed.</summary>
+    /// <summary>Checks that the nodes whose disks were still corrupt when all faults healed recover by themselves.</summary>
     public CorruptDiskScan CorruptDisks { get; }
 
     /// <summary>
@@ -231,7 +231,7 @@ internal sealed class FaultInjector
                 _history.Fault($"node {node.Id}: monotonic clock runs too fast by {fault.Amount} ppm");
                 return null;
             case FaultKind.CrashInDisk:
-                // If the node is down, it crashes while it starts.
+                // The fault is accepted even if the node is down; the node then crashes during its next start.
                 if (_stopping.ContainsKey(node.Id))
                     return "the node is stopping";
                 _armed[node.Id] = fault;
@@ -383,7 +383,7 @@ internal sealed class FaultInjector
             return;
         }
 
-        // Replace the data directory, as an operator would after reading that the node has lost its hard state.
+        // If the node started but has lost its hard state (term and vote), replace its data directory, as an operator would.
         if (Startup.CheckSuccess(node))
             Later(RetryMs, () => Replace(node));
     }
@@ -406,7 +406,8 @@ internal sealed class FaultInjector
             return;
         Later(RetryMs, () =>
         {
-            // Another attempt may have started the node in the meantime, and one replacement is enough.
+            // Retry the start, or replace the data directory if it is unusable. Skip the replacement if the node is running
+            // again, because another attempt has already recovered it.
             if (!isLost)
                 Start(node);
             else if (!node.IsRunning)
@@ -431,7 +432,8 @@ internal sealed class FaultInjector
     }
 
     /// <summary>
-    /// Replaces the data directory of a node whose corruption cannot be repaired. The node rejoins as a new incarnation.
+    /// Replaces the data directory of a node whose corruption cannot be repaired. The node rejoins with an empty disk and a new
+    /// incarnation (directory id), so its peers do not mistake it for its former self.
     /// </summary>
     private void Replace(SimulatedNode node)
     {

@@ -6,8 +6,8 @@ namespace RaftQueue.Simulation;
 internal enum FaultKind
 {
     /// <summary>
-    /// Blocks all traffic between the node and its peers. For this and the other kinds that block traffic, an odd
-    /// <c>FaultEvent.Salt</c> also breaks the connections.
+    /// Blocks all traffic between the node and its peers. For every kind of fault that blocks traffic, the connections are also
+    /// broken if the fault's random seed, <c>FaultEvent.Salt</c>, is odd.
     /// </summary>
     Isolate,
 
@@ -47,8 +47,8 @@ internal enum FaultKind
     CorruptTransfers,
 
     /// <summary>
-    /// Blocks traffic between the node and its clients, but not its peers. If <c>FaultEvent.Salt</c> is odd, client connections
-    /// also break.
+    /// Blocks traffic between the node and its clients, but not its peers. If the fault's random seed, <c>FaultEvent.Salt</c>, is
+    /// odd, client connections also break.
     /// </summary>
     CutClients,
 
@@ -82,8 +82,8 @@ internal enum FaultKind
     HandOver,
 
     /// <summary>
-    /// Asks the leader of a shard to remove the node <c>FaultEvent.Other</c>. See <see cref="MembershipFaults"/> for how the
-    /// shard is encoded.
+    /// Asks the leader of a shard to remove the node <c>FaultEvent.Other</c>. The shard number is <c>FaultEvent.Amount</c>
+    /// divided by 2; see <see cref="MembershipFaults"/>.
     /// </summary>
     RemoveMember,
 
@@ -130,8 +130,8 @@ internal enum FaultKind
     FailRead,
 
     /// <summary>
-    /// Creating a file fails (EIO). As for all single-operation errors, <c>FaultEvent.Amount</c> is N if the Nth next operation
-    /// of that kind fails.
+    /// Creating a file fails (EIO). As with every fault that fails a single disk operation, <c>FaultEvent.Amount</c> selects
+    /// which call fails: 1 means the next call of that kind, 2 the one after it, and so on.
     /// </summary>
     FailCreate,
 
@@ -152,8 +152,8 @@ internal enum FaultKind
 
     /// <summary>
     /// Every write and sync fails (EIO) for the fault's duration, and so does every read if <c>FaultEvent.Amount</c> is not 0.
-    /// Then the device recovers or, if <c>FaultEvent.Salt</c> is odd and the cluster can tolerate the loss, is replaced by an
-    /// empty one.
+    /// Then the disk recovers. It is replaced by an empty one instead if the fault's random seed, <c>FaultEvent.Salt</c>, is odd
+    /// and the cluster can tolerate the loss.
     /// </summary>
     BreakDisk,
 

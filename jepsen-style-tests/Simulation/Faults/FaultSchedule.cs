@@ -9,7 +9,8 @@ internal sealed record FaultSchedule(IReadOnlyList<FaultEvent> Events)
     public static FaultSchedule Empty { get; } = new([]);
 
     /// <summary>
-    /// Generates a seed's schedule for a plan. Each pattern uses its own random stream, numbered by its position.
+    /// Generates the fault schedule for a seed from the run's parameters in <c>plan</c>. Each fault pattern that is picked draws
+    /// from its own random stream, numbered by the pattern's position in the schedule.
     /// </summary>
     public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) => new SeededFaultGenerator(plan, streams).All();
 

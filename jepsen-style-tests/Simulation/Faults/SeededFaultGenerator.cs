@@ -59,7 +59,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             case FaultPattern.Wipe:
                 FaultTarget wiped = FaultTarget.Node(1 + (int)Below(plan.Nodes));
                 long emptyMs = 1 + Below(3_000);
-                // A wipe is rejected while the other nodes lack committed entries, so schedule several attempts.
+                // The simulator skips a wipe while too few other nodes have all committed entries, so schedule several attempts.
                 for (int attempt = 0; attempt < 4; attempt++)
                     Add(FaultKind.Wipe, wiped, emptyMs, afterMs: attempt * 120);
                 break;
@@ -249,7 +249,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
             3 or 4 or 5 => FaultKind.CorruptCheckpoint,
             _ => FaultKind.CorruptLog,
         };
-        // The first attempt often fails because the node's newest entries are still in flight.
+        // The simulator corrupts a disk only if all of the node's entries are committed, which is often not the case at the first
+        // attempt. Schedule several attempts.
         for (int attempt = 0; attempt < 4; attempt++)
             Add(kind, node, DownMs(), kind == FaultKind.CorruptCheckpoint ? Below(plan.Shards) : 0, afterMs: attempt * 37);
         if (!OneIn(4))
@@ -257,8 +258,9 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// Schedules a bit flip in one node's state, early in the run because the nodes wait 30 s for a divergence to be resolved.
-    /// Usually also kills the nodes that could break the tie for longer than that.
+    /// Schedules a bit flip in one node's state. Usually also kills the nodes whose state hashes could decide which state is
+    /// correct, for longer than the 30 s that the others wait for such a decision. The flip comes early in the run to leave time
+    /// for that wait.
     /// </summary>
     private void AddStateCorruption()
     {
@@ -266,8 +268,8 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         _atMs = 2_000 + Below(plan.DurationMs / 2);
         int victim = 1 + (int)Below(plan.Nodes);
         long shard = Below(plan.Shards);
-        // The fault is rejected while the other nodes lack committed entries, so schedule several attempts. The divergence is
-        // revealed while the other nodes are down.
+        // The simulator skips the bit flip while too few other nodes have all committed entries, so schedule several attempts.
+        // The checkpoint that reveals the flip comes after these attempts, when the nodes killed below are down.
         const long TriesMs = 3_000;
         long shownMs = TriesMs + Below(2_000);
         for (long afterMs = 0; afterMs < TriesMs; afterMs += 150)
@@ -354,7 +356,7 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         {
             for (int to = 0; to < n; to++)
             {
-                // Positions on a ring with a random starting point.
+                // Number the nodes around a ring, from a random starting point. Their positions determine which links are cut.
                 int a = (int)((from + turn) % n);
                 int b = (int)((to + turn) % n);
                 int apart = Math.Min((a - b + n) % n, (b - a + n) % n);
@@ -374,8 +376,9 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
     }
 
     /// <summary>
-    /// Returns the wall clock offset to use for a node. Only the first skewed clock may be ahead, because two fast clocks could
-    /// move the median, and thus cluster time, ahead while other nodes are unreachable.
+    /// Returns the offset to apply to a node's wrong wall clock: <c>byMs</c> for the first node in <c>SkewedClocks</c>, and never
+    /// a positive one for the others. Cluster time follows the median clock, so two fast clocks could move it ahead while other
+    /// nodes are unreachable.
     /// </summary>
     private long Allowed(FaultTarget wrong, long byMs) => wrong.Number == plan.SkewedClocks[0] ? byMs : -Math.Abs(byMs);
 

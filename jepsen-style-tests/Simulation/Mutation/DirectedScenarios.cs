@@ -98,7 +98,8 @@ internal static class DirectedScenarios
             new FaultEvent(400, FaultKind.LoseMessages, Node(1), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(400, FaultKind.LoseMessages, Node(2), DurationMs: 1_400, Amount: (long)MessageKind.Append),
             new FaultEvent(wipedMs, FaultKind.Wipe, Node(2), DurationMs: 20),
-            // Try to wipe both nodes. The wipe of the new leader is skipped, because it alone has its latest entry.
+            // Either node 1 or node 2 may have been elected, so try to wipe both. The simulator skips the wipe of the new leader,
+            // because no other node has its latest entry.
             new FaultEvent(wipedMs + 1, FaultKind.Wipe, Node(1), DurationMs: 20),
             new FaultEvent(wipedMs + 55, FaultKind.Isolate, Leader, DurationMs: 700, Salt: KeepConnections),
         ];

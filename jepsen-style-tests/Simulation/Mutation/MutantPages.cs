@@ -4,7 +4,10 @@ using static RaftQueue.Simulation.Shapes;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The mutants of page eviction, checkpoints and transfers, with the runs that expose them soonest.</summary>
+/// <summary>
+/// Lists the mutants (deliberate bugs) in page eviction, checkpoints and checkpoint transfers, each with the simulated runs that
+/// expose it soonest.
+/// </summary>
 internal static class MutantPages
 {
     private const long SlowBytesPerMs = 400;

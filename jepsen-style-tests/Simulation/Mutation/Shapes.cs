@@ -5,7 +5,7 @@ namespace RaftQueue.Simulation;
 /// <summary>Builds runs that quickly expose particular kinds of mutants.</summary>
 internal static class Shapes
 {
-    /// <summary>Returns the seed's ordinary run.</summary>
+    /// <summary>Returns the run that the seed normally generates, with no bias towards particular faults.</summary>
     public static RunCase Any(ulong seed) => RunCase.Draw(seed);
 
     /// <summary>Builds a short run with three nodes and one shard, in which only the given faults occur, frequently.</summary>
@@ -37,8 +37,8 @@ internal static class Shapes
         };
 
     /// <summary>
-    /// Builds a run that repeats a scripted fault sequence every <c>roundMs</c>. Each round has its own random timing, and new
-    /// salts for the faults that do not specify one.
+    /// Builds a run that repeats a scripted fault sequence every <c>roundMs</c>. Each round has its own random timing, and each
+    /// fault without an explicit random seed (<c>FaultEvent.Salt</c>) gets a new one.
     /// </summary>
     public static Func<ulong, RunCase> Rounds(int nodes, int rounds, long roundMs, Func<SplitMix64, FaultEvent[]> draw) =>
         seed =>
@@ -158,7 +158,10 @@ internal static class Shapes
             return run with { Workload = run.Workload with { Clients = 6, ThinkMs = 4 } };
         };
 
-    /// <summary>Adds purges, redrives, manual retries and bulk changes, which process one job per entry.</summary>
+    /// <summary>
+    /// Adds purges, redrives of dead jobs, manual retries and bulk changes to the workload. Bulk operations process only one job
+    /// per log entry, so that they span many entries.
+    /// </summary>
     public static Func<ulong, RunCase> Operating(Func<ulong, RunCase> shape) =>
         seed =>
         {

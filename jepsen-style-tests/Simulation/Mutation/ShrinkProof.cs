@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Uses mutants to prove that shrinking works. FsCheck must find a failure with dozens of faults and shrink it to a handful, and
-/// the saved file must reproduce a violation of the same property.
+/// Uses mutants (deliberate bugs) to prove that failing runs can be shrunk to small ones. FsCheck must find a failure with dozens
+/// of faults and shrink it to a handful, and the saved run must reproduce a violation of the same property.
 /// </summary>
 internal static class ShrinkProof
 {

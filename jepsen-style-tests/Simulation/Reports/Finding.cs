@@ -4,7 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>One violation found in a run.</summary>
-/// <param name="Property">P1 to P17, "invariant" for an invariant of the server itself, or else the exception's type.</param>
+/// <param name="Property">
+/// The id of the violated guarantee (P1 to P17), "invariant" for an invariant of the server itself, or else the exception's type.
+/// </param>
 /// <param name="Message">What was observed.</param>
 /// <param name="Location">The stack trace.</param>
 internal sealed record Finding(string Property, string Message, string Location)

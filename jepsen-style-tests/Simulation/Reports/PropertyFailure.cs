@@ -7,8 +7,8 @@ namespace RaftQueue.Simulation;
 internal sealed record PropertyFailure(RunCase First, RunCase Smallest, RunVerdict Verdict)
 {
     /// <summary>
-    /// Returns the full report, with the commands that reproduce the shrunk run from its file and the original from its replay
-    /// number.
+    /// Returns the full report, with two commands: one reproduces the shrunk run from the file at <c>path</c>, and the other
+    /// regenerates the original run from its FsCheck seed, <c>replay</c>.
     /// </summary>
     public string Describe(ulong replay, string path) =>
         $"FAILED  FsCheck {replay}, {First.Schedule.Events.Count} faults shrunk to {Smallest.Schedule.Events.Count}: "

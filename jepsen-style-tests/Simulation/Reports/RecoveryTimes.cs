@@ -6,8 +6,8 @@ internal sealed class RecoveryTimes
     private const int HighestShown = 5;
 
     /// <summary>
-    /// For each queue, the time it took to enqueue, lease and finish a job while only a bare majority of the nodes had healed.
-    /// Each queue is timed from the end of the previous one.
+    /// For each queue, the time it took to enqueue, lease and finish a job while only a bare majority of the nodes was free of
+    /// faults. The queues are tested in sequence, and each is timed from the end of the previous test.
     /// </summary>
     public List<long> MajorityMs { get; } = [];
 

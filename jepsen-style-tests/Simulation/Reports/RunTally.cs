@@ -7,8 +7,8 @@ namespace RaftQueue.Simulation;
 internal sealed class RunTally
 {
     /// <summary>
-    /// The key in <see cref="Majority"/> that counts the runs in which the check of a bare majority's progress was carried out
-    /// rather than skipped.
+    /// The key in <see cref="Majority"/> for the runs that actually checked, rather than skipped checking, that a bare majority
+    /// of the nodes makes progress while the others stay broken.
     /// </summary>
     public const string MajorityMade = "made";
 
@@ -50,7 +50,10 @@ internal sealed class RunTally
     /// <summary>The number of runs in quorum-memory mode, in which nodes acknowledge entries before syncing them.</summary>
     public int RunsFromMemory { get; set; }
 
-    /// <summary>The number of power losses in quorum-memory runs that hit a node with unsynced log entries.</summary>
+    /// <summary>
+    /// The number of power losses that hit a node with unsynced log entries, in runs where nodes acknowledge entries before
+    /// syncing them.
+    /// </summary>
     public int TailsLost { get; set; }
 
     public long Evictions { get; set; }
@@ -58,7 +61,10 @@ internal sealed class RunTally
     /// <summary>Runs that evicted at least one page.</summary>
     public int RunsThatEvict { get; private set; }
 
-    /// <summary>Runs whose plan requires a bare majority to make progress before everything heals.</summary>
+    /// <summary>
+    /// The number of runs that were configured to heal only a bare majority of the nodes at first, and to check that it makes
+    /// progress.
+    /// </summary>
     public int MajorityWanted { get; private set; }
 
     /// <summary>

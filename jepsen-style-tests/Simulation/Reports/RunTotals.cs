@@ -42,7 +42,10 @@ internal sealed class RunTotals
 
     public RunTally Tally { get; } = RunTally.Empty();
 
-    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
+    /// <summary>
+    /// Counts how often timers, such as due times and lease expiries, fell behind because more were due than the state machine
+    /// fires per log entry.
+    /// </summary>
     public ModelBacklog Behind { get; } = new();
 
     public void Add(SeedOutcome outcome)
@@ -79,8 +82,8 @@ internal sealed class RunTotals
     }
 
     /// <summary>
-    /// Guards against the check of a bare majority's progress being skipped unnoticed. Returns a failure message if there were
-    /// many runs and fewer than half of them carried out the check; otherwise null.
+    /// Checks that enough runs tested, rather than skipped testing, that a bare majority of the nodes makes progress. Returns a
+    /// failure message if there were many runs and fewer than half of them tested it; otherwise null.
     /// </summary>
     public string? CheckMajorityCoverage()
     {

@@ -13,8 +13,8 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
     public bool Failed => Findings.Count > 0;
 
     /// <summary>
-    /// The property of the first finding (P1 to P17, "invariant" for a server invariant, or else the exception's type); null if
-    /// the run passed.
+    /// The id of the first violated guarantee (P1 to P17), "invariant" for a server invariant, or else the exception's type; null
+    /// if the run passed.
     /// </summary>
     public string? Property => Findings.Count == 0 ? null : Findings[0].Property;
 

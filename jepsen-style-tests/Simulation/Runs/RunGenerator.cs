@@ -37,7 +37,7 @@ internal static class RunGenerator
             DurationMs = durationMs,
             NetworkConditions = new NetworkConditions(),
             FaultGapMs = durationMs,
-            Weights = [], // faults are generated individually
+            Weights = [], // no fault pattern weights are needed, because FsCheck generates each fault itself
             ResidentPages = pages,
             HealsMajorityFirst = majorityFirst,
             SkewedClocks = skewedClocks,
@@ -110,7 +110,8 @@ internal static class RunGenerator
         };
 
     /// <summary>
-    /// Generates a burst in one of six eligible runs, timed so that all its effects occur while faults are active.
+    /// Generates a burst (large batches of jobs that become due and expire together) in one of six cases, and otherwise null. The
+    /// burst is timed so that all its effects occur while faults are active.
     /// </summary>
     private static Gen<Burst?> Bursts(long durationMs) =>
         Gen.Frequency(
@@ -133,7 +134,8 @@ internal static class RunGenerator
             from queues in Limit(1, 4, usual.MaxQueues)
             from pages in Limit(30, 330, 0)
             from kept in Limit(5, 105, usual.DefaultKeepFinished)
-            // Finished jobs must expire, or a full state would stay full.
+            // If the state has a size limit, finished jobs must expire soon, or a shard that reached the limit would keep
+            // rejecting jobs.
             from keepMs in pages > 0
                 ? Gen.Choose(2_000, 22_000).Select(ms => (long)ms)
                 : Limit(2_000, 22_000, usual.DefaultKeepMs)

@@ -13,7 +13,7 @@ internal static class RunProperty
 
     private static readonly Arbitrary<RunCase> Runs = Arb.From(RunGenerator.Runs(), Shrinker.Smaller);
 
-    /// <summary>Returns the run that FsCheck generates for a replay number.</summary>
+    /// <summary>Returns the run that FsCheck generates from the seed <c>replay</c>.</summary>
     public static RunCase Draw(ulong replay)
     {
         RunCase? generated = null;
@@ -50,7 +50,7 @@ internal static class RunProperty
 
         // Vary the number of faults, as FsCheck would over a check with many runs.
         int size = 1 + (int)(replay % MaxSize);
-        // FsCheck requires the second number to be odd.
+        // FsCheck's seed is a pair of numbers, of which the second must be odd.
         Config config = Config
             .Quick.WithMaxTest(1)
             .WithStartSize(size)
@@ -62,8 +62,8 @@ internal static class RunProperty
     }
 
     /// <summary>
-    /// Executes the run of a replay number with all checkers. A failure is reported before it is shrunk, and is saved to a file
-    /// for replay.
+    /// Executes the run that FsCheck generates from the seed <c>replay</c>, with all checkers. A failure is reported before it is
+    /// shrunk, and is saved to a file so that it can be reproduced.
     /// </summary>
     public static SeedOutcome Check(ulong replay, int maxRuns, Action<string> report)
     {

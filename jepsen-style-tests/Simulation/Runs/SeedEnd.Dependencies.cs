@@ -13,8 +13,8 @@ namespace RaftQueue.Simulation;
 internal sealed partial class SeedEnd
 {
     /// <summary>
-    /// A snapshot of all jobs when the drain first ran out of work. The dependency checker (P15) uses it to verify that each
-    /// blocked job had a reason to be blocked.
+    /// A snapshot of all jobs, taken when the final phase first found no more jobs to lease. The dependency checker (P15) uses it
+    /// to verify that each blocked job had a reason to be blocked.
     /// </summary>
     private Dictionary<JobId, JobSnapshot>? _idleJobs;
 

@@ -40,19 +40,20 @@ internal sealed partial class SeedEnd(
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs { get; private set; } = ([], []);
 
     /// <summary>
-    /// Counts how often more timers were due than one log entry may fire, according to the reference model. Set by
-    /// <see cref="RunCheckers"/>.
+    /// Counts how often timers, such as due times and lease expiries, fell behind because more were due than the state machine
+    /// fires per log entry, according to the reference model. Set by <see cref="RunCheckers"/>.
     /// </summary>
     public ModelBacklog Behind { get; } = new();
 
     /// <summary>
-    /// When the faults ended, on the history's clock, and the time allowed for recovery; null if they never ended.
+    /// When the faults ended, on the clock that timestamps the recorded client calls, and the time allowed for recovery. Null if
+    /// the faults never ended.
     /// </summary>
     public (long HealedNs, long RecoveryNs)? Recovery { get; set; }
 
     /// <summary>
-    /// When the cluster had recovered from all faults, in Unix milliseconds. From then on, a node has no excuse for failing to
-    /// release a lease that was granted after its client had gone.
+    /// When the cluster had recovered from all faults, in Unix milliseconds. From then on, if a lease is granted to a request
+    /// whose client has already gone, the node must release that lease.
     /// </summary>
     public long HealedMs { get; set; } = long.MaxValue;
 
@@ -253,7 +254,8 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Returns how far an entry stepped cluster time forward, from how far it and its predecessor lagged behind true time.
+    /// Returns how far cluster time jumped forward at this entry, in milliseconds. This is how much less the entry's timestamp
+    /// lagged true time than the previous entry's did.
     /// </summary>
     private long SteppedMs(ShardGroundTruth shard, LogIndex index) =>
         Math.Max(0, watch.LagMs(shard.Shard, new LogIndex(index.Value - 1)) - watch.LagMs(shard.Shard, index));
@@ -268,7 +270,8 @@ internal sealed partial class SeedEnd(
     {
         LogIndex[] known = [.. Enumerable.Range(0, workload.Shards).Select(watch.CommittedTo)];
         LogIndex[] ends = ended ? [.. _ends] : known;
-        // If the cluster watch stopped checking a node, it may have missed committed entries, and the log cannot be replayed.
+        // If a violation made `ClusterWatch` stop observing a node, its record of the committed entries may have gaps, and the
+        // log cannot be replayed.
         if (watch.IsIncomplete && (!ended || ends.Zip(known).Any(pair => pair.First > pair.Second)))
             return null;
         return GroundTruth.Replay(
@@ -356,7 +359,10 @@ internal sealed partial class SeedEnd(
         return (call, ClientCommands.Tokens(call, [new ModelItem(new LeaseToken(grant.Job, grant.Fence))]));
     }
 
-    /// <summary>Starts a call and records the request number under which its node forwards it.</summary>
+    /// <summary>
+    /// Starts a client call on a node and adds it to the history, together with the request number that the node assigns to
+    /// identify the command in the log.
+    /// </summary>
     public static Task<CommandOutcome> Send(History history, Operation operation, Node node, byte[] body)
     {
         history.Add(operation);
@@ -376,7 +382,10 @@ internal sealed partial class SeedEnd(
         return request;
     }
 
-    /// <summary>Enqueues a job through a node, retrying while abandoned requests still use up the node's low limits.</summary>
+    /// <summary>
+    /// Enqueues a job through a node, retrying while the node rejects it as overloaded. Requests that clients abandoned may still
+    /// count against the node's limit on in-flight requests, which some runs set very low.
+    /// </summary>
     private Operation EnqueueWithRetry(SimulatedNode node, string queue)
     {
         for (int attempt = 0; ; attempt++)
@@ -499,7 +508,10 @@ internal sealed partial class SeedEnd(
         return (ready + view.CountOf(JobState.Scheduled) + view.CountOf(JobState.Leased), ready);
     }
 
-    /// <summary>Records every job mentioned in any call or response, as each node has it at the same index.</summary>
+    /// <summary>
+    /// Records each node's final view of every job of the shard that appears in any call or response. All nodes are at the same
+    /// log index at this point.
+    /// </summary>
     private void RecordFinalJobs(int shard)
     {
         var ids = new HashSet<JobId>();

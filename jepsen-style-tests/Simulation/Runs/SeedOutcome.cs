@@ -37,7 +37,10 @@ internal sealed record SeedOutcome(
     /// <summary>Whether FsCheck generated the run.</summary>
     public bool IsProperty { get; init; }
 
-    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
+    /// <summary>
+    /// Counts how often timers, such as due times and lease expiries, fell behind because more were due than the state machine
+    /// fires per log entry.
+    /// </summary>
     public required ModelBacklog Behind { get; init; }
 
     public bool Passed => Failure is null;

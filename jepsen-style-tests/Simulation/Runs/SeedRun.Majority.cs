@@ -11,10 +11,12 @@ internal sealed partial class SeedRun
     private const long CalmMs = 3_000;
     private const long HourMs = 3_600_000;
 
-    // how long to wait for a full shard to free space; below the recovery limits
+    // how long to wait for a full shard to free space; shorter than the time allowed for recovery
     private const long FullMicroseconds = 7_000_000;
     private const int MaxCallAttempts = 200; // attempts per call while the node is overloaded
-    private const long CallTimeoutMs = 14_000; // a request's deadline plus a lease request's wait
+
+    // the request's deadline, plus the time that a lease request may wait for jobs
+    private const long CallTimeoutMs = 14_000;
     private const long MaxLostMicroseconds = 900_000_000;
 
     /// <summary>How long clients keep making calls during this phase. Most requirements are met much sooner.</summary>
@@ -61,12 +63,13 @@ internal sealed partial class SeedRun
     }
 
     /// <summary>
-    /// Runs the check that a bare majority makes progress. Returns the key under which <c>RunTally.Majority</c> counts the
-    /// outcome: success, or the reason why the check was skipped.
+    /// Checks that a bare majority of the nodes makes progress while the others stay broken. Returns a label for the coverage
+    /// counters in <c>RunTally.Majority</c>: either success, or the reason why the check was skipped.
     /// </summary>
     private string TryRequireMajorityProgress(SplitMix64 random)
     {
-        // Resolving a divergence needs the state hash of one more node, which may be a node that stays down.
+        // After a bit flip, the nodes need one more node's state hash to decide whose state is correct. That node may be one that
+        // stays down, so progress cannot be required.
         if (_cluster.CorruptedStates.Any)
             return "skipped: a bit flipped in a state";
         _faults.Budget.Observe();

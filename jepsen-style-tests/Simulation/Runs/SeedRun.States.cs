@@ -6,8 +6,8 @@ namespace RaftQueue.Simulation;
 internal sealed partial class SeedRun
 {
     /// <summary>
-    /// The time limit for all nodes to converge after a bit flip. It allows for 30 s of unresolved divergence, a restart, another
-    /// comparison of states and a checkpoint transfer.
+    /// The time limit for all nodes to reach the same state after a bit flip. It covers the 30 s that nodes wait for a majority
+    /// to decide which state is correct, a restart, another comparison of states and a checkpoint transfer.
     /// </summary>
     private const long SettleMs = 120_000;
 

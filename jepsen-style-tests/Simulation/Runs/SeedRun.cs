@@ -109,12 +109,17 @@ internal sealed partial class SeedRun : IDisposable
     /// </summary>
     public (IReadOnlyList<long> All, IReadOnlyList<long> Healed) LateMs => _end.LateMs;
 
-    /// <summary>Counts how often more timers were due than one log entry may fire.</summary>
+    /// <summary>
+    /// Counts how often timers, such as due times and lease expiries, fell behind because more were due than the state machine
+    /// fires per log entry.
+    /// </summary>
     public ModelBacklog Behind => _end.Behind;
 
     public IReadOnlyDictionary<FaultKind, int> FaultsInjected => _faults.Injected;
 
-    /// <summary>Faults that were skipped because they were impossible when due.</summary>
+    /// <summary>
+    /// The number of scheduled faults, by kind, that were skipped because they could not be injected when their time came.
+    /// </summary>
     public IReadOnlyDictionary<FaultKind, int> FaultsSkipped => _faults.Skipped;
 
     public long DiskErrors => _cluster.Nodes.Sum(node => node.DiskErrors);
@@ -146,7 +151,9 @@ internal sealed partial class SeedRun : IDisposable
 
     public double SimulatedSeconds => (Now - _startedAt) / 1e6;
 
-    /// <summary>The simulated seconds until everything healed, including the majority-only phase.</summary>
+    /// <summary>
+    /// The simulated seconds until all faults were healed, including the phase in which only a majority of the nodes was healed.
+    /// </summary>
     public double FaultSeconds { get; private set; }
 
     public int Entries => _watch.Entries;
@@ -180,9 +187,10 @@ internal sealed partial class SeedRun : IDisposable
     {
         _cluster.AfterStep = () =>
         {
-            // Mark gracefully stopped nodes as down first, because they have released the state that the watch would inspect.
+            // First mark the nodes that have shut down gracefully as down, because they have disposed of the state that the
+            // invariant checks would inspect.
             _faults.ReapStopped();
-            // Observe before a fault takes a node down, and again after a node starts.
+            // Check the invariants before the due faults can take a node down, and again afterwards, in case a node was started.
             _watch.AfterStep();
             if (_faults.RunDue())
                 _watch.AfterStep();
@@ -205,7 +213,8 @@ internal sealed partial class SeedRun : IDisposable
         new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Verify(Workload);
         new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Verify("q0");
         new PromptResponses(_cluster, _end, History, Times, Tally).Verify(Workload.Queues);
-        // The last check broke connections, so a request whose frame had been lost was resent and may have made a job ready.
+        // Finish all jobs once more. The previous check broke connections, which may have caused a lost request to be resent and
+        // to make a job ready.
         _end.Drain();
         _end.RecordFinalState();
         _cluster.RunFor(Math.Max(0, MinMs - ((Now - _startedAt) / 1000)));

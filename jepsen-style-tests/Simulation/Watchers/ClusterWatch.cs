@@ -29,7 +29,7 @@ internal sealed class ClusterWatch
 
     private const int MaxSmallFrameBytes = 1_024;
 
-    /// <summary>The number of findings after which a node's process is no longer checked.</summary>
+    /// <summary>The number of violations after which a node's process is no longer checked.</summary>
     private const int MaxFindingsPerProcess = 3;
 
     private readonly SimulatedCluster _cluster;
@@ -65,8 +65,7 @@ internal sealed class ClusterWatch
     public DiskWatch Disks { get; }
 
     /// <summary>
-    /// Whether a violation interrupted the check of some node, so that entries may have been committed that the watch did not
-    /// record.
+    /// Whether a violation interrupted the check of some node. If so, this class's record of the committed entries may have gaps.
     /// </summary>
     public bool IsIncomplete { get; private set; }
 
@@ -81,8 +80,8 @@ internal sealed class ClusterWatch
 
     /// <summary>Checks every node. A violation on one node is recorded and does not prevent checking the others.</summary>
     /// <remarks>
-    /// Injected disk errors affect only the nodes' own operations, not the watch. Injected corruption that the watch encounters
-    /// before the node does is not a finding.
+    /// Injected disk errors affect only the nodes' own operations, not the reads of these checks. If a check encounters injected
+    /// corruption before the node does, that is not a violation.
     /// </remarks>
     public void AfterStep()
     {
@@ -92,8 +91,9 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Checks the last step of a node that fails in the middle of a loop iteration. The check is skipped unless it was a disk
-    /// loop, because an interrupted replica or apply loop leaves its state inconsistent.
+    /// Checks a node one last time when it fails in the middle of an iteration of one of its processing loops. Only a failure in
+    /// a loop that writes to disk is checked, because an interrupted Raft (replica) loop or apply loop leaves the node's
+    /// in-memory state inconsistent.
     /// </summary>
     public void OnStopping(SimulatedNode node)
     {
@@ -140,8 +140,8 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Returns the observation record of the node's current process, or null if the node needs no check because none of its loops
-    /// has run since the last one or it already has too many findings.
+    /// Returns what has been observed so far of the node's current process. Returns null if the node needs no check, because it
+    /// has done no work since the last check or already has too many violations.
     /// </summary>
     private ObservedProcess? ProcessOf(SimulatedNode simulated, Node node)
     {
@@ -221,7 +221,8 @@ internal sealed class ClusterWatch
         RaftNode raft = replica.Raft;
         CommittedLog committed = _committed[shard.Value];
 
-        // The node has just started from a checkpoint beyond the end of its log. The stored log is discarded before it is read.
+        // Skip a node that has just started from a checkpoint beyond the end of its log. Its stored log is about to be discarded
+        // and must not be read.
         if (raft.Effects.LogRestart is not null)
             return;
         if (raft.LastIndex != view.LastIndex || raft.LastTerm != view.LastTerm)
@@ -281,8 +282,8 @@ internal sealed class ClusterWatch
         );
 
     /// <summary>
-    /// Checks a commit against every membership that was in the log since the node became leader, including one that was appended
-    /// and superseded within this step.
+    /// Checks that a quorum stored the entries that the leader has just committed. The check considers every membership that was
+    /// in the log since the node became leader, including one that was appended and superseded within this simulation step.
     /// </summary>
     private void CheckCommitQuorum(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
@@ -371,7 +372,8 @@ internal sealed class ClusterWatch
     /// </summary>
     private void CheckSentMessages(NodeId from, Incarnation sender, FrameKind kind, bool urgent, ReadOnlySpan<byte> payload)
     {
-        // Skip large non-urgent frames, which carry entries. The messages of interest are in urgent or small frames.
+        // Only votes and acknowledgements matter here, and they travel in small or high-priority (urgent) frames. Skip the other
+        // frames, which carry log entries.
         if (kind != FrameKind.Raft || (!urgent && payload.Length > MaxSmallFrameBytes))
             return;
         _messages.Clear();
@@ -414,7 +416,7 @@ internal sealed class ClusterWatch
             ? raft.DurableIndex.Value
             : null;
 
-    /// <summary>The most recent observation of one process of a node.</summary>
+    /// <summary>What the checks last observed of a node's process. A restarted node gets a new instance.</summary>
     private sealed class ObservedProcess(Node node, ManualLoopHost loops, ReplicaView[] views)
     {
         public ManualLoopHost Loops => loops;

@@ -53,8 +53,8 @@ internal sealed class DiskWatch
             LogIndex durable = replica.Raft.DurableIndex;
             if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable)
                 continue;
-            // In quorum-memory mode, an entry counts as durable once it is written, and later batches do not prove that it was
-            // synced.
+            // In quorum-memory mode, an entry counts as durable once it is written, even before it is synced. The sync check
+            // therefore does not apply, and a later log batch is no proof of a sync.
             bool isWritten = running.Parts.Shared.Options.Durability == Durability.QuorumMemory;
             bool isFirst = seen.Durable == LogIndex.Zero;
             grew |= !isWritten && CheckEntries(node, running, replica.Shard, seen.Durable, durable) && !isFirst;
@@ -172,7 +172,8 @@ internal sealed class DiskWatch
 
     /// <summary>
     /// Records the entries that the node must either recover or report as corrupt at every later start. These are the entries
-    /// followed on disk by proof that they were synced: a sync mark record, or the header of a later durable batch.
+    /// followed on disk by proof that they were synced: a log record that marks the sync, or the header of a later durable batch
+    /// of writes.
     /// </summary>
     private void RecordStored(SimulatedNode node, Node running, bool grew)
     {

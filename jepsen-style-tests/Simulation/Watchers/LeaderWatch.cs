@@ -6,9 +6,9 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Checks P11 on running nodes after every step. No node may exceed its limits on in-flight work. A leader must step down if its
-/// disk or apply loop hangs, and must process work that is due. A node is exempt from the leader checks while it is paused,
-/// shortly after a pause, and while it is stopping.
+/// Checks liveness (property P11) on running nodes after every simulation step. No node may exceed its limits on in-flight work.
+/// A leader must step down if its disk or apply loop hangs, and must process work that is due. A node is exempt from the leader
+/// checks while it is paused, shortly after a pause, and while it is stopping.
 /// </summary>
 internal sealed class LeaderWatch(SimulatedCluster cluster)
 {
@@ -21,8 +21,8 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     private const long MaxLateMs = 200;
 
     /// <summary>
-    /// A node may have this multiple of <c>MaxPendingRequests</c> in flight, because requests that finish work have their own
-    /// budget in addition to that for new work.
+    /// A node may have this multiple of <c>MaxPendingRequests</c> in flight, because the limit applies separately to requests
+    /// that finish work, such as acks, and to requests for new work.
     /// </summary>
     private const int CapacityFactor = 2;
 
@@ -101,8 +101,8 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Returns whether the leader should propose an entry now: a timer is due, and it is not waiting for unapplied entries, a
-    /// leadership transfer or a clock check.
+    /// Returns whether the leader should propose an entry now to fire a timer that is due. The leader may wait while it has
+    /// unapplied entries, is transferring leadership, or must confirm its clock because its machine may have been suspended.
     /// </summary>
     private static bool IsDue(ShardReplica replica) =>
         replica.Raft is { LeaderReady: true, IsTransferring: false }

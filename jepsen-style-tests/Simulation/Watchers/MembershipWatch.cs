@@ -67,7 +67,8 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         }
 
         LogIndex inEffect = raft.MembershipIndex;
-        // A membership that comes from a checkpoint has the checkpoint's index.
+        // A membership that was loaded from a checkpoint reports the checkpoint's index, which may be higher than that of the
+        // newest membership entry.
         bool isCorrect = inEffect == newest || (inEffect > newest && inEffect <= LogIndex.Max(raft.CommitIndex, settled));
         Require.That(
             isCorrect,

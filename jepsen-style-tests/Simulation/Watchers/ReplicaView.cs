@@ -56,8 +56,8 @@ internal sealed class ReplicaView
         index < FirstIndex || !_terms.TryGetValue(index.Value, out Term term) ? null : _known(term, index);
 
     /// <summary>
-    /// Reads new and overwritten entries. The callback receives each of them with its predecessor, or null if that is no longer
-    /// known.
+    /// Reads the log entries that were appended or overwritten since the last update. <c>changed</c> receives each of them with
+    /// the preceding entry, or with null if the preceding entry is no longer known.
     /// </summary>
     public void Update(LogIndex last, Term lastTerm, Action<LogEntry, LogEntry?> changed)
     {

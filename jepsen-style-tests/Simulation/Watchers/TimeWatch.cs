@@ -18,8 +18,8 @@ namespace RaftQueue.Simulation;
 internal sealed class TimeWatch(SimulatedCluster cluster)
 {
     /// <summary>
-    /// The maximum age of a clock sample that a leader uses, by its own clock (see LeaderClock), plus a short wait for other
-    /// samples.
+    /// The maximum age, by the leader's own clock, of a reading of another node's clock that the leader still uses (see
+    /// LeaderClock), plus a short wait for other readings.
     /// </summary>
     private const long SampleMs = 10_000 + 500;
 
@@ -72,8 +72,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
                     NowMs,
                     NowMs - history.PausedAtMs <= SampleMs ? history.PausedForMs : 0
                 );
-            // The first step after a pause also counts, because there may have been no step for a long time while all nodes were
-            // paused.
+            // Extend the pause up to the first simulation step after it. While all nodes are paused there may be no steps, so the
+            // pause would otherwise be measured too short.
             if (history.PausedSinceMs is { } since)
                 (history.PausedForMs, history.PausedAtMs) = (history.PausedBeforeMs + NowMs - since, NowMs);
             if (!node.IsPaused)
@@ -113,16 +113,17 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Checks that a leader whose machine recently woke from sleep does not issue a stale timestamp. It must first learn the time
-    /// from a majority, so the timestamp may lag the slowest clock only by the transit time plus the small error that is
-    /// corrected gradually.
+    /// Checks that a leader whose machine was recently suspended does not stamp entries with an outdated time. The leader must
+    /// first learn the time from a majority, so the timestamp may lag the slowest clock only by the message transit time plus the
+    /// small error that a leader corrects gradually.
     /// </summary>
     private void RequireAwake(SimulatedNode node, IReadOnlyList<MemberInfo> voters, long stampMs)
     {
         long awakeMs = (cluster.Clock.MonotonicMicroseconds - node.AwakeSinceMicroseconds) / 1_000;
         if (node.AwakeSinceMicroseconds == 0 || awakeMs > SampleMs || voters.Any(voter => IsHeld(voter.Id, node.Id)))
             return;
-        // The node cannot detect the sleep if its clock was set back in the meantime.
+        // A node detects that its machine was suspended because its wall clock jumped ahead of its monotonic clock. Skip the
+        // check if the wall clock was changed in the meantime, because setting it back hides the jump.
         if (
             WallOffsets(node.Id, (cluster.Clock.MonotonicMicroseconds - node.AsleepSinceMicroseconds) / 1_000)
                 .Distinct()
@@ -148,15 +149,16 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     {
         MembershipRecord members = replica.Raft.Membership!;
         long max = MaxAgreed(leader, members.Voters);
-        // The time may have been corrected just before the membership changed.
+        // During a membership change, also allow for the old voters, because the leader may have corrected its time from their
+        // clocks just before the change.
         if (members.Outgoing.Count > 0)
             max = Math.Max(max, MaxAgreed(leader, members.Outgoing));
         return NowMs + max + RoundingMs;
     }
 
     /// <summary>
-    /// Returns the largest offset from the correct time that a majority of these voters' clocks may appear to have, over all
-    /// samples that the leader may hold.
+    /// Returns how far ahead of the correct time, in milliseconds, a majority of these voters' clocks may appear to the leader.
+    /// It considers every reading of their clocks that the leader may still be using.
     /// </summary>
     private long MaxAgreed(SimulatedNode leader, IReadOnlyList<MemberInfo> voters)
     {
@@ -202,7 +204,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         }
 
         List<(long Min, long Max)> offsets = [.. heard.Select(voter => SampleRange(node, voter.Id))];
-        // The leader may follow a clock that jumps back and forth between two checks.
+        // Consider all recent offsets of the leader's own wall clock, because the clock may have jumped and returned between two
+        // checks, and the leader may have followed it.
         List<long> own = WallOffsets(node.Id, CheckIntervalMicroseconds * 2 / 1_000);
         long min = LowerMedian(own.Min(), offsets.Select(offset => offset.Min));
         long max = LowerMedian(own.Max(), offsets.Select(offset => offset.Max));
@@ -250,7 +253,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     {
         long own = leader.Clock.WallOffsetMs;
         ClockHistory history = _history[leader.Id];
-        // Messages that arrived while the leader was paused waited in its sockets.
+        // If the leader was paused just now, the clock readings that it received may be older by the length of the pause, because
+        // the messages waited in its sockets.
         long waited = NowMs - history.PausedAtMs <= RoundMs ? history.PausedForMs : 0;
         long behind = RoundMs + LateMs + waited + DriftMs;
         long min = own;
@@ -288,7 +292,9 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         /// <summary>When the current pause began; null if the node is not paused.</summary>
         public long? PausedSinceMs { get; set; }
 
-        /// <summary>The length of the last pause, including pauses shortly before it.</summary>
+        /// <summary>
+        /// The length of the node's last pause, plus that of any earlier pauses that ended shortly before it began.
+        /// </summary>
         public long PausedForMs { get; set; }
 
         /// <summary>The part of <see cref="PausedForMs"/> that comes from earlier pauses.</summary>

@@ -5,8 +5,8 @@ using RaftQueue.Harness;
 namespace RaftQueue.Failover;
 
 /// <summary>
-/// Uses up a node's capacity for new work until it is disposed, by parking lease requests on a queue that does not exist.
-/// Requests that finish work have their own capacity.
+/// Uses up a node's limit on in-flight requests for new work until it is disposed, by keeping lease requests waiting on a queue
+/// that does not exist. Requests that finish work, such as acks, have a separate limit and are not affected.
 /// </summary>
 internal sealed class CapacityHog : IDisposable
 {

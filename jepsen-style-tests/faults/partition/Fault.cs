@@ -75,7 +75,7 @@ internal sealed record Fault(FaultKind Kind, int? Node, bool IsDeaf, int AfterMs
     /// <param name="nodes">The number of nodes.</param>
     public IEnumerable<(int From, int To)> CutLinks(int target, int nodes)
     {
-        // Positions are relative to the target.
+        // Number the nodes around a ring, with the fault's target at position 0.
         int Position(int node) => (node - target + nodes) % nodes;
         int Side(int node) => Position(node).CompareTo(nodes / 2);
         bool IsCut(int from, int to) =>

@@ -5,7 +5,7 @@ namespace RaftQueue.Partition;
 /// <param name="Finding">The violation that was found, or null if the guarantee held.</param>
 internal sealed record Guarantee(string Text, string? Finding)
 {
-    /// <summary>Each guarantee with the checker properties that it corresponds to.</summary>
+    /// <summary>Each guarantee's text, with the ids of the checked properties (such as P1) that verify it.</summary>
     private static readonly (string Text, string[] Properties)[] All =
     [
         ("No confirmed job was lost", ["P1"]),

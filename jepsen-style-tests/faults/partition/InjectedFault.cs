@@ -4,7 +4,7 @@ namespace RaftQueue.Partition;
 /// <param name="Fault">The scheduled fault.</param>
 /// <param name="Node">The node that it hit.</param>
 /// <param name="Nodes">The number of nodes.</param>
-/// <param name="StartNs">The start time, on the history's clock.</param>
+/// <param name="StartNs">The start time, on the clock that timestamps the recorded client calls.</param>
 internal sealed record InjectedFault(Fault Fault, int Node, int Nodes, long StartNs)
 {
     /// <summary>When the fault was healed.</summary>

@@ -10,7 +10,7 @@ namespace RaftQueue.Partition;
 /// </summary>
 internal sealed class Network(Cluster cluster)
 {
-    /// <summary>The number of packets dropped by cuts that have ended.</summary>
+    /// <summary>The number of packets that the firewalls dropped during network partitions that have since ended.</summary>
     public long Lost { get; private set; }
 
     /// <summary>

@@ -24,8 +24,8 @@ IReadOnlyList<string> broken = FailedProperties(verdict);
 if (history is not null && options.Schedule is null)
 {
     // A checker passes trivially if the history contains nothing for it to check, so require relevant calls for each property.
-    // P11 is exempt because this test does not overload nodes. P10 is exempt if the calls' terms are unknown because the log was
-    // compacted. Explicit schedules are exempt because they may be too short.
+    // Liveness (P11) is exempt because this test does not overload nodes. Raft safety (P10) is exempt if the calls' terms are
+    // unknown because the log was compacted. Explicit schedules are exempt because they may be too short.
     bool hasLog = history.Operations.Any(call => call.Term > 0);
     foreach (
         (string what, int count) in Evidence
@@ -50,7 +50,7 @@ if (verdict.Failed > 0)
 Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
 return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
 
-// Returns the first word of each failure, which is the property's name if it concerns a property.
+// Returns the first word of each failure message. For a violated guarantee, that word is its id, such as P1.
 static IReadOnlyList<string> FailedProperties(Verdict verdict) => [.. verdict.Failures.Select(failure => failure.Split(' ')[0])];
 
 bool FailsTheSameWay(Schedule shorter)

@@ -19,7 +19,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         Gen<FaultKind[]> order = Gen.CollectToArray(Enumerable.Range(0, rounds), _ => Gen.Shuffle<FaultKind>([.. kinds]))
             .Select(all => all.SelectMany(round => round).ToArray());
         Gen<(Fault Fault, int NextMs)[]> faults = order.SelectMany(all => Gen.CollectToArray(all, kind => Of(kind, nodes)));
-        // FsCheck requires the second number to be odd.
+        // FsCheck's seed is a pair of numbers, of which the second must be odd.
         (Fault Fault, int NextMs)[] generated = faults.Sample(1, new Rnd(seed, (2 * seed) + 1), 1).Single();
         var schedule = new List<Fault>();
         int atMs = 0;

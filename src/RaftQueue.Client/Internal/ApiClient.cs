@@ -13,8 +13,8 @@ namespace RaftQueue.Client;
 internal sealed class ApiClient : IDisposable
 {
     /// <summary>
-    /// How long after all servers have failed once the caller is notified through <c>OnNoResponse</c>.
-    /// <c>SilenceNotificationDelay</c> is the equivalent for a server that does not respond.
+    /// How long to wait, after every server has failed once, before calling <c>OnNoResponse</c> to report that the request is
+    /// stalled. If no response arrives at all, <c>SilenceNotificationDelay</c> applies instead.
     /// </summary>
     private static readonly TimeSpan FailureNotificationDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SilenceNotificationDelay = TimeSpan.FromSeconds(3);

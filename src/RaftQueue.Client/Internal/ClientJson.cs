@@ -69,7 +69,7 @@ internal sealed record LeaseReply(IReadOnlyList<Job> Jobs, IReadOnlyList<LeaseRe
 /// <summary>A lease response whose jobs have not been deserialized yet.</summary>
 internal sealed record UnreadLeaseReply(IReadOnlyList<JsonElement> Jobs, IReadOnlyList<LeaseResult>? Results = null);
 
-/// <summary>The operations that a worker applies to its leases.</summary>
+/// <summary>A batch of acks, nacks, extensions, releases and reschedules that a worker sends for its leased jobs.</summary>
 internal sealed record LeaseItems
 {
     public IEnumerable<Ack>? Acks { get; init; }

@@ -14,19 +14,19 @@ internal sealed class LeaseKeeper(
     WorkerOptions options
 ) : IDisposable
 {
-    /// <summary>The delay between attempts after the lease has expired.</summary>
+    /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
     private const double ExpiredRetryDelayMs = 500;
 
     /// <summary>
-    /// The minimum timeout of an extend request. It is long enough for a node without a leader, which takes a few seconds to
-    /// respond, to show that it is alive.
+    /// The minimum timeout of a request to extend the lease. A node that has no leader takes a few seconds to respond, and the
+    /// timeout must be long enough to receive that response, which shows that the node is alive.
     /// </summary>
     private const double MinCallTimeoutMs = 5000;
 
     private readonly Lock _lock = new();
     private long _expiresAt = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? duration).TotalMilliseconds;
     private long _extendAt;
-    private ITimer? _startTimer; // Null once the handler has finished.
+    private ITimer? _startTimer; // Starts the lease extensions. Null once the handler has finished.
     private CancellationTokenSource? _handled;
     private Task _keepAlive = Task.CompletedTask;
     private JsonText? _reportedProgress;
@@ -150,8 +150,9 @@ internal sealed class LeaseKeeper(
     }
 
     /// <summary>
-    /// Extends the lease and reports progress. Returns false if the lease is lost or abandoned. The request is sent even if the
-    /// lease seems abandoned, because the process may merely have been suspended past the expiry.
+    /// Extends the lease and reports the job's progress. Returns false if the lease is lost, or if it has expired and no node has
+    /// responded for a further lease duration. The request is sent even after such a silence, because this process may merely
+    /// have been suspended.
     /// </summary>
     private async Task<bool> ExtendAsync(CancellationToken handled)
     {
@@ -188,7 +189,8 @@ internal sealed class LeaseKeeper(
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            // The handler finished, or the server is unresponsive. The next call may use another connection or server.
+            // The extension was cancelled because the handler finished or the server did not respond in time. The next extension
+            // may use another connection or server.
             return !IsAbandoned;
         }
         catch (RaftQueueException exception)

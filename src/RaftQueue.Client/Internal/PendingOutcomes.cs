@@ -8,7 +8,9 @@ internal sealed class PendingOutcomes
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource _any = new();
-    private List<PendingOutcome>? _jobs; // Null while outcomes cannot be added, such as during a lease request.
+
+    // The collected outcomes. Null while none can be added, such as during a lease request.
+    private List<PendingOutcome>? _jobs;
 
     /// <summary>
     /// Adds an outcome to the next lease request and returns the server's result. Returns null if the outcome was not sent or had
@@ -29,7 +31,9 @@ internal sealed class PendingOutcomes
         }
     }
 
-    /// <summary>Allows outcomes to be added again after <see cref="Take"/>.</summary>
+    /// <summary>
+    /// Resumes accepting the outcomes of finished jobs, which are rejected after <see cref="Take"/> has removed a batch.
+    /// </summary>
     public void Open()
     {
         lock (_lock)
@@ -68,8 +72,8 @@ internal sealed class PendingOutcomes
 }
 
 /// <summary>
-/// A finished job that awaits the server's result. Continuations run synchronously, so that the worker reports this job before it
-/// starts the next one.
+/// The outcome of a finished job, as a task that completes with the server's response to it. The task's continuations run
+/// synchronously, so that the worker reports this job as finished before it starts the next one.
 /// </summary>
 internal sealed class PendingOutcome(string token, object item) : TaskCompletionSource<LeaseResult?>
 {

@@ -67,7 +67,8 @@ internal sealed class RequestBatcher<TItem, TResult>(
         while (Take() is { Count: > 0 } callers)
         {
             await SendAndWaitAsync(callers).ConfigureAwait(false);
-            await Task.Yield(); // Lets the callers that just completed add more items.
+            // Yield, so that the callers whose request just completed can add new items to the next batch.
+            await Task.Yield();
         }
     }
 

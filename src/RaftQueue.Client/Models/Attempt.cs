@@ -13,7 +13,7 @@ public sealed record Attempt
 
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>The outcome of the attempt, as reported by the server.</summary>
+    /// <summary>The outcome of the attempt, such as <c>running</c>, <c>succeeded</c> or <c>failed</c>.</summary>
     public string? Outcome { get; init; }
 
     public string? Error { get; init; }

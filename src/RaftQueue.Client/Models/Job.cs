@@ -18,9 +18,10 @@ public sealed record Job
     public JobState State { get; init; }
 
     /// <summary>
-    /// Why the job died: <c>expired</c>, <c>attempts</c>, <c>nacked</c> or <c>dependency</c>. It is also set if the job was moved
-    /// to a dead-letter queue. For a waiting job, it is <c>dependency</c> while the job is <see cref="JobState.Blocked"/> on its
-    /// dependencies, or <c>limit</c> while a named limit holds it back.
+    /// Why the job died: <c>expired</c> (not leased in time), <c>attempts</c> (none left), <c>nacked</c> (a worker failed it
+    /// permanently) or <c>dependency</c> (a job that it depends on died or was cancelled). The reason is also set if the job was
+    /// moved to a dead-letter queue. For a waiting job, it is <c>dependency</c> while the job is <see cref="JobState.Blocked"/>
+    /// on its dependencies, or <c>limit</c> while a named rate or concurrency limit holds it back.
     /// </summary>
     public string? Reason { get; init; }
 
@@ -69,7 +70,9 @@ public sealed record Job
         init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty;
     } = ImmutableDictionary<string, MessageAttribute>.Empty;
 
-    /// <summary>The named limits that must each have a free permit before the job can start.</summary>
+    /// <summary>
+    /// The names of the rate or concurrency limits that apply to the job. It starts only when all of them have capacity.
+    /// </summary>
     public IReadOnlyList<string> Limits
     {
         get;
@@ -77,8 +80,8 @@ public sealed record Job
     } = [];
 
     /// <summary>
-    /// The entry of <see cref="Limits"/> that is holding the job back, or null if there is none. Such a job is ready and has the
-    /// <see cref="Reason"/> <c>limit</c>.
+    /// The name of the rate or concurrency limit in <see cref="Limits"/> that currently keeps the job from starting, or null if
+    /// there is none. Such a job is in the ready state, and its <see cref="Reason"/> is <c>limit</c>.
     /// </summary>
     public string? Limit { get; init; }
 

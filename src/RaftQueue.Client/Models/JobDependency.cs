@@ -8,7 +8,8 @@ namespace RaftQueue.Client;
 public sealed record JobDependency(string Id, JsonText? Result = null)
 {
     /// <summary>
-    /// The dependency's state. Always set in a leased job; null while an unfinished dependency is in another shard.
+    /// The state of the job that is depended on. Null while that job is unfinished and belongs to another shard. The state is
+    /// always set once the dependent job is leased.
     /// </summary>
     public JobState? State { get; init; }
 

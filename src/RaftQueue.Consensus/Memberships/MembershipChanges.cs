@@ -45,8 +45,8 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     public void Proposed() => _requested = null;
 
     /// <summary>
-    /// Replaces a member that now runs as a new, blank incarnation. The old incarnation never returns, so it is removed. The new
-    /// one joins as a learner and is then promoted to the role of the old one.
+    /// Replaces a member that lost its data and now runs with a new incarnation (data directory id). The old incarnation never
+    /// returns, so it is removed. The new one joins as a learner and is then promoted to the role of the old one.
     /// </summary>
     public void Swap(MemberInfo seen)
     {

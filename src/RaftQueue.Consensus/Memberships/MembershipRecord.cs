@@ -53,12 +53,12 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     public bool IsJoint => _outgoing.Length > 0;
 
     /// <summary>
-    /// Returns the current member with this id, searching voters, learners and outgoing voters in that order. An outgoing voter
-    /// whose id now belongs to another incarnation is never returned.
+    /// Returns the current member with this id, searching voters, learners and outgoing voters (the old voters of a joint
+    /// membership) in that order. An outgoing voter is never returned if its node has since rejoined with a new data directory.
     /// </summary>
     public MemberInfo? Find(NodeId id) => FindIn(_voters, id) ?? FindIn(_learners, id) ?? FindIn(_outgoing, id);
 
-    /// <summary>Returns whether this exact incarnation of the node is a current member.</summary>
+    /// <summary>Returns whether the node is a current member with exactly this incarnation (data directory id).</summary>
     public bool Contains(NodeId id, Incarnation incarnation) => Find(id)?.Incarnation == incarnation;
 
     /// <summary>
@@ -114,9 +114,9 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
             : null;
 
     /// <summary>
-    /// Returns why the lists are not a valid membership, or null if they are. A valid membership has at least one voter, no
-    /// duplicate id in a list, no node that is both voter and learner, the same incarnation for an id in both halves, and lengths
-    /// within the limits.
+    /// Returns why the lists are not a valid membership, or null if they are valid. A valid membership has at least one voter, no
+    /// duplicate id in a list, no node that is both voter and learner, and lengths within the limits. A node that is both an old
+    /// and a new voter must have the same incarnation (data directory id) in both lists.
     /// </summary>
     internal static string? GetValidationError(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing)
     {

@@ -10,7 +10,8 @@ namespace RaftQueue.Consensus;
 internal sealed class LeaderReplication
 {
     /// <summary>
-    /// The number of election timeouts for which a leader with a stalled log or apply loop waits for silent voters.
+    /// A leader whose log writes or apply loop are stalled steps down after this many election timeouts if a voter is not
+    /// responding, because that voter may be able to lead.
     /// </summary>
     private const int SilenceTimeouts = 10;
 
@@ -145,8 +146,9 @@ internal sealed class LeaderReplication
         peer.IsLogStalled = message.Reject;
         peer.IsUnfit = message.Unfit;
         peer.WantsCheckpoint = message.Force;
-        // Ignore stale replies, including those that were buffered in the sockets while this process was paused. An older peer
-        // does not report its apply stall time, so if it is unfit to lead, assume a stall of one election timeout.
+        // Record the peer's apply stall time, unless the reply is stale, for example because it was buffered in a socket while
+        // this process was paused. A peer with an older version does not report that time, so if it reports that it should not
+        // lead, assume a stall of one election timeout.
         if (message.Context >= Math.Max(_countedFromRound, peer.Round))
             peer.RecordApplyStall(message.ApplyStuckMs ?? (message.Unfit ? _state.Options.ElectionTimeoutMs : 0), _state.NowMs);
         RecordReply(peer, message.Context);
@@ -160,7 +162,8 @@ internal sealed class LeaderReplication
                 SendEntries(peer);
                 break;
             case ProgressState.Replicate:
-                // An empty Append after the last entry sent reveals whether that entry was lost.
+                // The entries in flight are still unacknowledged and may be lost. Send an empty Append that follows the last of
+                // them, which the peer rejects if it lacks that entry.
                 if (peer.Stalled)
                     SendAppend(peer, peer.Next.Previous, []);
                 peer.Stalled = false;
@@ -208,7 +211,9 @@ internal sealed class LeaderReplication
     /// <summary>Returns whether any responsive peer has a full disk.</summary>
     public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsStale(peer.LastHeardMs));
 
-    /// <summary>Returns whether any responsive peer wants a checkpoint.</summary>
+    /// <summary>
+    /// Returns whether any responsive peer has asked for a new checkpoint in order to shrink its checkpoint file.
+    /// </summary>
     public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsStale(peer.LastHeardMs));
 
     /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>
@@ -425,9 +430,9 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Returns whether the voters with working disks might form a quorum without this leader. If so, peers that respond but
-    /// cannot write do not count toward its quorum check, so that it steps down. With three voters, no such quorum exists,
-    /// because it would have to include this leader. If too many disks are stalled for any quorum, no other leader could commit
-    /// either, while this one can still confirm reads.
+    /// cannot write do not count in the leader's periodic quorum check, so that the leader steps down and those voters can take
+    /// over. With three voters, no such quorum exists, because it would have to include this leader. If too many disks are
+    /// stalled for any quorum, no other leader could commit either, while this one can still confirm reads.
     /// </summary>
     private bool OthersMayFormQuorum() => _state.Members!.Voters.Count > 3 && Quorum.Reached(_state.Members!, CanPersistOf) == 1;
 

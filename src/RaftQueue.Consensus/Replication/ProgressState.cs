@@ -6,7 +6,9 @@ public enum ProgressState
     /// <summary>The point where the logs diverge is unknown, so one Append is sent at a time.</summary>
     Probe,
 
-    /// <summary>The logs match, so Appends are pipelined within the window.</summary>
+    /// <summary>
+    /// The follower's log matches the leader's, so Appends are pipelined, up to the limits on unacknowledged messages and bytes.
+    /// </summary>
     Replicate,
 
     /// <summary>The follower needs entries that the leader no longer has, so it is offered a checkpoint.</summary>

@@ -21,7 +21,7 @@ internal sealed record Command(
         ["PUSHB"] = new(PushHandler.PushManyAsync, static limits => limits.BatchBytes, IsNewWork: true),
         ["FETCH"] = new(FetchHandler.FetchAsync, ShortLimit, IsNewWork: true),
         ["ACK"] = new(FinishHandler.AckAsync, ShortLimit, IsNewWork: false),
-        // The limit is larger because FAIL includes a backtrace.
+        // FAIL has a larger line length limit than ACK, because it includes a backtrace.
         ["FAIL"] = new(FinishHandler.FailAsync, static _ => 8 * OtherBytes, IsNewWork: false),
         ["BEAT"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),
         ["END"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),

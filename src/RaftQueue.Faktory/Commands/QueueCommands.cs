@@ -36,7 +36,8 @@ internal static class QueueCommands
     {
         if (verb == "REMOVE")
         {
-            // As in Faktory, leased and scheduled jobs are not removed. The cancelled jobs can still be retried.
+            // As in Faktory, QUEUE REMOVE does not affect leased and scheduled jobs. The other waiting jobs are cancelled instead
+            // of deleted, so they can still be retried.
             await MutateHandler
                 .ChangeAsync(
                     context,

@@ -81,7 +81,7 @@ internal static class PreservedFields
         }
         catch (FaktoryException)
         {
-            return null; // Another producer used a header with the same name.
+            return null; // The header is not a JSON object, so a non-Faktory producer must have used the same header name.
         }
     }
 }

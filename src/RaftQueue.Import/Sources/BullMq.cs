@@ -128,7 +128,8 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
                     ),
                     State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = collection.Kind == JobKind.Dead ? TextOf(job, "failedReason") : null,
-                    // Ids are sequential and restart when a queue is recreated, so the key includes the timestamp.
+                    // BullMQ's job ids are sequential and restart when a queue is recreated, so the deduplication key also
+                    // includes the job's timestamp.
                     Unique = SourceJob.UniqueBy("bullmq", collection.Queue!, id, TextOf(job, "timestamp")),
                 },
             };
@@ -207,7 +208,7 @@ internal sealed class BullMq(IDatabase redis) : Source(redis)
         }
         catch (RedisServerException)
         {
-            return []; // Managed Redis services may forbid this command. Only workers with an active job are detected then.
+            return []; // Managed Redis services may forbid CLIENT LIST. Only workers with an active job are detected then.
         }
     }
 

@@ -14,11 +14,11 @@ namespace RaftQueue.Import.Sources;
 internal sealed class Celery(IDatabase redis) : Source(redis)
 {
     private const string Binding = "_kombu.binding.";
-    private const string Inbox = "celery.pidbox"; // The control queue of the workers.
+    private const string Inbox = "celery.pidbox"; // Celery's channel for worker control commands.
     private const string Separator = "\u0006\u0016";
     private const string UnackedIndex = "unacked_index";
     private const string UnackedMessages = "unacked";
-    private const int MaxAttempts = 1_000_000; // Celery counts retries itself.
+    private const int MaxAttempts = 1_000_000; // Effectively unlimited, because Celery limits retries itself.
     private static readonly RetryOptions RetryImmediately = new()
     {
         Backoff = Backoff.Fixed,
@@ -61,7 +61,7 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
             {
                 string queue = member.Split(Separator)[^1];
                 if (collections.Exists(collection => collection.Queue == queue))
-                    continue; // Two routes lead to the same queue.
+                    continue; // Already found through another routing binding.
                 string[] others = [.. Enumerable.Range(1, 9).Select(priority => $"{queue}{Separator}{priority}")];
                 long[] lengths = await Task.WhenAll(others.Select(key => Redis.ListLengthAsync(key))).ConfigureAwait(false);
                 bool hasPriorities = lengths.Any(static length => length > 0);
@@ -148,9 +148,10 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
                     ),
                     MaxAttempts = MaxAttempts,
                     Retry = RetryImmediately,
-                    // Empty, because a queue's default headers would appear as SQS attributes.
+                    // Set explicitly empty headers. Otherwise the job would get the queue's default headers, which Celery would
+                    // receive as SQS message attributes.
                     Headers = new Dictionary<string, string>(StringComparer.Ordinal),
-                    // A retried task keeps its id, so the key includes the retry count.
+                    // A retried Celery task keeps its id, so the deduplication key also includes the retry count.
                     Unique = SourceJob.UniqueBy(
                         "celery",
                         queue,

@@ -43,9 +43,9 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
             string type = job.GetProperty("class").GetString()!;
             var found = new SourceJob(entry, queue, type) { Kind = collection.Kind };
             if (TextOf(stored, "retried_at") is not null)
-                return found; // The job was requeued as another entry.
-            // The key includes the content, because workers may have consumed jobs since an interrupted import, which shifts the
-            // positions.
+                return found; // This failed job was already retried as another entry, so there is nothing to import.
+            // Resque jobs have no ids, so the deduplication key uses the job's list position. It also includes a hash of the
+            // content, because workers may have consumed jobs since an interrupted import, which shifts the positions.
             string content = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
             return found with
             {

@@ -92,7 +92,8 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
                     Headers = SourceMetadata.Header("rq", id, job, "data", "description", "meta", "exc_info", "result"),
                     State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = error,
-                    // Applications may reuse an id for successive jobs, so the key includes the timestamps.
+                    // Applications may reuse an RQ job id for successive jobs, so the deduplication key also includes the job's
+                    // timestamps.
                     Unique = SourceJob.UniqueBy(
                         "rq",
                         collection.Queue!,

@@ -38,10 +38,15 @@ public sealed class LeaseParameters
     /// <summary>The idempotency key. If it is set, all queues must belong to one shard.</summary>
     public IdempotencyKey? Key { get; init; }
 
-    /// <summary>The request's idempotency key with a body hash that covers only <see cref="Finish"/>.</summary>
+    /// <summary>
+    /// The request's idempotency key, paired with a hash of only the acks, nacks and reschedules in <see cref="Finish"/> instead
+    /// of the whole request body.
+    /// </summary>
     public IdempotencyKey? FinishKey { get; init; }
 
-    /// <summary>Builds one lease command for each run of consecutive queues in the same shard.</summary>
+    /// <summary>
+    /// Splits the ordered list of queues wherever the shard changes, and builds one lease command for each part.
+    /// </summary>
     internal List<LeaseSegment> Segments(int shards, WeightedQueueSelector selector)
     {
         var segments = new List<LeaseSegment>(1);
@@ -64,8 +69,8 @@ public sealed class LeaseParameters
     }
 
     /// <summary>
-    /// Creates the idempotency envelope of the lease command. Its body hash covers every parameter of the request except the wait
-    /// time, so that a retry may wait for a different time.
+    /// Creates the hashes of the idempotency key and of the request, by which a retry of the lease command is recognized. The
+    /// request hash covers every parameter except the wait time, so that a retry may wait for a different time.
     /// </summary>
     private CommandEnvelope CreateEnvelope(IdempotencyKey key, PooledBuffer buffer)
     {

@@ -21,8 +21,8 @@ public sealed class LeaseService(Node node)
         if (request.Finish.Count == 0)
             return new LeaseOutcome(await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false), []);
 
-        // The first lease command is submitted together with the outcomes, so that they share one round trip through the log.
-        // Applying the outcomes may make more jobs available, so the request only starts waiting afterwards.
+        // Submit the finished jobs' outcomes and a first lease attempt together, so that they share one round trip through the
+        // log. Applying the outcomes may make more jobs available, so the request only starts waiting for a job afterwards.
         Task<TokenResults>[] finishing = [.. request.Finish.Select(FinishAsync)];
         CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
         TokenResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);

@@ -9,7 +9,9 @@ namespace RaftQueue.JobService;
 /// </summary>
 public ref struct LeaseUpdate
 {
-    /// <summary>When the job runs again and, for a reschedule, its new payload and priority.</summary>
+    /// <summary>
+    /// For a nack, release or reschedule, when the job runs again. For a reschedule, also the job's new payload and priority.
+    /// </summary>
     public JobSpec Job;
 
     /// <summary>Whether a reschedule replaces the payload.</summary>

@@ -17,7 +17,10 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
 
     public CommandType Verb => verb;
 
-    /// <summary>The shard of each token, in the order in which they were added. Null for a token that is not submitted.</summary>
+    /// <summary>
+    /// The shard of each lease token, in the order in which the tokens were added. Null for a token that is not sent to any shard
+    /// because it is malformed or was already rejected.
+    /// </summary>
     public IReadOnlyList<ShardId?> TokenShards => _tokenShards;
 
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>

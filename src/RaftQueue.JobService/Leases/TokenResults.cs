@@ -34,7 +34,10 @@ public sealed class TokenResults
     /// <summary>The outcomes of the commands that were applied, at most one per shard.</summary>
     public CommandOutcome[] Decided { get; }
 
-    /// <summary>The failure that affects every token, or null if the tokens have individual results.</summary>
+    /// <summary>
+    /// The failure of the whole batch if all shards failed in the same way: the command was not applied, its outcome is unknown,
+    /// or the idempotency key conflicts. Null if the lease tokens have individual results.
+    /// </summary>
     public CommandOutcome? CommonFailure { get; }
 
     /// <summary>Whether the batch changed nothing, because every shard had already seen its idempotency key.</summary>
@@ -59,7 +62,10 @@ public sealed class TokenResults
     private static bool IsConflict(in CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.IdempotencyConflict };
 
-    /// <summary>Returns the state of all tokens that were sent to this shard, or null if they have individual results.</summary>
+    /// <summary>
+    /// If a shard's command failed as a whole or its outcome is unknown, returns the state to report for all of its lease tokens.
+    /// Returns null if the command succeeded, in which case each token has its own result.
+    /// </summary>
     private static TokenState? CommonState(in CommandOutcome outcome) =>
         outcome switch
         {

@@ -15,8 +15,8 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     private const int JobsPerPage = 1000;
 
     /// <summary>
-    /// The maximum number of groups that are reported. <c>MaxTracked</c> is the number that are counted individually. Jobs in
-    /// further groups count toward <see cref="Others"/>.
+    /// The maximum number of error groups in the report. Up to <c>MaxTracked</c> groups are tracked while counting, and the most
+    /// frequent are reported. Jobs in all other groups count toward <see cref="Others"/>.
     /// </summary>
     private const int MaxReported = 100;
     private const int MaxTracked = 1000;

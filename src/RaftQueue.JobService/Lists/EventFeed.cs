@@ -109,8 +109,8 @@ public sealed class EventFeed(Node node, byte[] queue)
         public void ResumeFrom(EventPosition position) => (Position, _isResumed) = (position, true);
 
         /// <summary>
-        /// Moves the position to the end of the last applied entry if the last read returned all available events. Called after
-        /// those events were sent.
+        /// If the last read returned all available events, moves the feed's position to the end of the last log entry that was
+        /// applied at the time of that read. Called after those events were sent.
         /// </summary>
         public void Advance()
         {
@@ -122,8 +122,8 @@ public sealed class EventFeed(Node node, byte[] queue)
         public async ValueTask<bool> ReadAsync(Node node)
         {
             (_count, HasGap) = (0, false);
-            // After a linearizable read, a position beyond this node's log must belong to another log, for example from before a
-            // restore.
+            // The first read after resuming is linearizable, so that this node is up to date. If the client's position is still
+            // beyond this node's log, it must come from another log, for example from before a restore.
             ReadOutcome read = await node.ReadAsync(
                     id,
                     _isResumed ? ReadConsistency.Linearizable : ReadConsistency.Stale,

@@ -67,7 +67,9 @@ public sealed class JobLists(Node node) : IDisposable
         return new JobPage(parts, last);
     }
 
-    /// <summary>Returns the longest prefix whose jobs belong to the same shard.</summary>
+    /// <summary>
+    /// Returns the leading job positions that belong to the same shard as the first one, at most <c>maxCount</c>.
+    /// </summary>
     private static ReadOnlyMemory<JobPosition> SameShardPrefix(ReadOnlyMemory<JobPosition> positions, int maxCount)
     {
         int count = 1;
@@ -77,7 +79,8 @@ public sealed class JobLists(Node node) : IDisposable
     }
 
     /// <summary>
-    /// Writes the number of positions that were examined, the number of jobs that still match, and then those jobs.
+    /// Reads the jobs at the given positions for a page of a listing, until the page is full. Writes the number of positions that
+    /// were examined, the number of jobs that still match the filter, and then those jobs.
     /// </summary>
     private static bool WriteJobs(JobStore store, (JobQuery What, ReadOnlyMemory<JobPosition> Places) request, PooledBuffer into)
     {

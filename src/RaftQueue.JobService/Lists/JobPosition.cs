@@ -13,8 +13,8 @@ public readonly record struct JobPosition(ShardId Shard, ListedJob Job)
     public static JobPosition End { get; } = new(new ShardId(ushort.MaxValue), new ListedJob(long.MaxValue, ulong.MaxValue, 0));
 
     /// <summary>
-    /// Converts this position into a bound for a search in one shard, so that the shard's jobs compare to it as they would in the
-    /// order across all shards.
+    /// Converts this cross-shard listing position into a bound for searching one shard. Jobs are ordered by creation time, shard
+    /// and sequence number, so for another shard the bound lies before or after all of its jobs with the same creation time.
     /// </summary>
     public ListedJob In(ShardId shard) =>
         Job with

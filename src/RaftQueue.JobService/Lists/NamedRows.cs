@@ -21,7 +21,10 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
 
     public delegate int WriteRows(JobStore store, ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into);
 
-    /// <summary>Reads the candidates for a page: the first rows after a name in each shard.</summary>
+    /// <summary>
+    /// Reads the first rows whose names sort after <c>after</c> from each shard. <c>Merge</c> combines them into one page of the
+    /// listing.
+    /// </summary>
     public Task<ReadOutcome[]> ReadAsync(Node node, ReadConsistency consistency, byte[] after, int limit) =>
         Task.WhenAll(
             node.Shards.Select(shard =>

@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ]</c>.</summary>
+/// <summary>
+/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ]</c>. The envelope holds the idempotency key, and
+/// the slot and sequence number identify the job.
+/// </summary>
 public ref struct CancelOrRetryCommand
 {
     private const int FieldCount = 4;

@@ -5,7 +5,10 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>A reference to a job that another job depends on, as an item of a <see cref="DependencyList"/>.</summary>
 public readonly record struct Dependency
 {
-    /// <summary>If <see cref="Slot"/> is 0, the index of an earlier job in the same command.</summary>
+    /// <summary>
+    /// The index of an earlier job in the same enqueue command. It is used when <see cref="Slot"/> is 0, which means that the
+    /// dependency has no id yet.
+    /// </summary>
     public int EarlierJob { get; init; }
 
     public ulong Sequence { get; init; }

@@ -4,8 +4,9 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. The command is an
-/// array of these items, without an envelope. An item only applies if <see cref="Number"/> matches the schedule's number and the
-/// schedule's stored run times end exactly at <see cref="AfterMs"/>, so a duplicate or outdated item has no effect.
+/// array of these items, without an idempotency key. An item applies only if <see cref="Number"/> is the current version of the
+/// schedule's timing and the stored run times end exactly at <see cref="AfterMs"/>, so a duplicate or outdated item has no
+/// effect.
 /// </summary>
 public ref struct ScheduleTimesItem
 {

@@ -20,7 +20,8 @@ public sealed record ContentField(byte Number, string Name, ContentKind Kind, in
     public static IReadOnlyList<ContentField> All { get; } = [Type, Tags, Headers, Source];
 
     /// <summary>
-    /// Returns the content field with this name, or null for any other name, including fields that the state machine acts on.
+    /// Returns the content field with this name. Returns null for any other name, including job options such as <c>priority</c>,
+    /// which affect how the job runs and are not content.
     /// </summary>
     public static ContentField? Named(string name)
     {

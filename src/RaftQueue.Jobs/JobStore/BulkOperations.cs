@@ -129,8 +129,8 @@ internal sealed class BulkOperations(
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
 
-        // For each job that arrived since the last turn, scan one extra step outside the budget, so that producers cannot outrun
-        // the scan. This work is bounded by the size of the entries that added those jobs.
+        // Scan one extra step, outside the work budget, for each job that was added or changed state since this operation last
+        // ran, so that producers cannot outrun the scan. This work is bounded by the size of the entries that added those jobs.
         int arrivals = record.Arrivals;
         record.Arrivals = 0;
         for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--)
@@ -139,8 +139,8 @@ internal sealed class BulkOperations(
         int spent = 0;
         while (spent < share && record.Phase != OperationPhase.Done)
         {
-            // No client can observe the order in a deleted queue, so its jobs are deleted as they are found, which keeps the
-            // selection small.
+            // When a queue is deleted, no client can observe the order in which its jobs are removed. They are therefore removed
+            // as the scan finds them, which keeps the set of jobs awaiting processing small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
             if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);

@@ -29,7 +29,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             return;
         if (!_state.IsOwn(name))
         {
-            // The message is a copy, so that it outlives a deletion of the job. The outbox determines the target shard.
+            // The message holds its own copy of the job, so it is delivered even if the job is deleted. The target shard is left
+            // unset, because the outbox computes it when sending.
             using var content = new PooledBuffer();
             WriteContent(new MessagePackWriter(content), name, slot, job);
             _state.Send(to: default, CommandType.DeadLetter, content.WrittenSpan);
@@ -145,7 +146,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         return _jobs.Run.Save(BlobRef.None, district);
     }
 
-    /// <summary>Records that another shard accepted the job, or rejected it, in which case the job stays dead here.</summary>
+    /// <summary>
+    /// Records the other shard's response to a dead job that was sent to its dead-letter queue. If the job was accepted, it is
+    /// marked as moved. If it was rejected (<c>target</c> is empty), it stays dead here.
+    /// </summary>
     public void CompleteDelivery(QueueState queue, long slot, ref JobRecord job, scoped in JobReference target)
     {
         lifecycle.Retain(
@@ -156,7 +160,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             _entry.Now + (_jobs.Rare(job).KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs),
             target
         );
-        // Notifies dependents that were added after the job died.
+        // Jobs may have started to depend on this job after it died. Notify them that it has moved and can never run again here.
         if (!target.IsNone)
             _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         lifecycle.TrimAfterFinishIn(queue);

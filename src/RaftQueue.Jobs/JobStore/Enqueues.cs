@@ -19,11 +19,16 @@ internal sealed class Enqueues(
 {
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
-    private readonly List<JobId> _earlier = []; // The jobs that a command with dependencies has created or found so far.
+
+    // The ids of the current command's jobs so far, which later jobs in the command can depend on by index. For a duplicate
+    // unique key, this is the id of the existing job.
+    private readonly List<JobId> _earlier = [];
     private readonly HashSet<int> _referenced = []; // The indexes of the command's jobs that later jobs depend on.
     private ulong[] _batchHashes = new ulong[128];
 
-    /// <summary>The slot of the job that was last created or found.</summary>
+    /// <summary>
+    /// The slot of the most recently enqueued job or, if its unique key was already taken, of the existing job with that key.
+    /// </summary>
     public long LastSlot { get; private set; }
 
     /// <summary>Applies an enqueue command.</summary>
@@ -70,7 +75,8 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Enqueues a job without any admission checks. Returns its slot, or the slot of the job that holds its key.
+    /// Enqueues a job without checking whether the queue or shard is full. Returns the new job's slot or, if its unique key is
+    /// already taken, the slot of the existing job with that key.
     /// </summary>
     public long Add(QueueState queue, scoped ref JobSpec spec)
     {
@@ -125,7 +131,8 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Returns the job's own key, or the key that the queue's <c>uniqueBy</c> derives from its payload, or an empty span.
+    /// Returns the job's unique key: the explicit one, or else the one that the queue's <c>uniqueBy</c> setting derives from the
+    /// payload. Returns an empty span if there is neither.
     /// </summary>
     private ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
     {
@@ -353,7 +360,10 @@ internal sealed class Enqueues(
     private bool HasUnmetDependencies(in JobRecord job) =>
         _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
 
-    /// <summary>Records the error of an imported dead job as an attempt that precedes its first one here.</summary>
+    /// <summary>
+    /// Stores the error of a job that is imported as dead. The error is recorded as failed attempt number 0, so that it appears
+    /// in the history without using up an attempt.
+    /// </summary>
     private BlobRef RecordImportedError(ReadOnlySpan<byte> error, int district)
     {
         _jobs.Run.Load(BlobRef.None);
@@ -444,9 +454,9 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Returns the capacity, in jobs, that this enqueue must wait for if the queue is full. Returns 0 if the enqueue should not
-    /// wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold that many. This method
-    /// does not modify the state, so a unique key that has just expired may count as held.
+    /// Returns how many jobs the queue must have room for before this enqueue can proceed (<c>onFull: wait</c>). Returns 0 if the
+    /// enqueue should not wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold that
+    /// many. This method does not modify the state, so a unique key that has just expired may still count as taken.
     /// </summary>
     public int RequiredCapacity(scoped in EnqueueCommand command)
     {

@@ -54,8 +54,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     }
 
     /// <summary>
-    /// Called before the preceding job ends. The follow-ups' dependencies in this shard, such as that job itself, are marked as
-    /// having dependents, and keep their outcomes until the follow-ups are linked to them.
+    /// Retains the outcomes of the jobs in this shard that the follow-up jobs depend on, until the follow-ups are linked to them.
+    /// Must be called before the job that triggers the follow-ups ends, because that job may itself be one of the dependencies.
     /// </summary>
     public void HoldDependencies(ReadOnlySpan<byte> followUps)
     {
@@ -99,7 +99,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     }
 
     /// <summary>
-    /// Enqueues the follow-ups of a job in another shard. No limit rejects them, because that job has already ended.
+    /// Enqueues the follow-up jobs of a job that ended in another shard. They are accepted even if the queue or shard is full,
+    /// because that job's completion cannot be undone.
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {

@@ -78,7 +78,8 @@ internal sealed class JobCommands(
             byte[] key = rare.UniqueKey.ToArray();
             if (current.FindHolder(queue, key) != 0)
                 return ResultCode.UniqueConflict;
-            // `FindHolder` applies overdue timers to the key's previous holder, which may have evicted this job.
+            // Reload the job. `FindHolder` may have finished the job that previously held the unique key, and this job may then
+            // have been evicted because the queue retains too many finished jobs.
             if (!_jobs.TryLoad(slot, sequence, out job))
                 return ResultCode.JobNotFound;
             _keys.RemoveFormerHolder(queue.Page.Value, key, slot);
@@ -174,7 +175,8 @@ internal sealed class JobCommands(
         job.Priority = (byte)priority;
         job.RunAt = runAt;
         if (job.LastEnd == LeaseEnd.Expiry)
-            // If the worker whose lease expired still releases the job, the job is then due at the new time.
+            // After a lease has expired, `Time` holds the due time to restore if the worker sends a late release. Update it, so
+            // that such a release keeps the new due time.
             job.Time = runAt;
         if (!job.Has(JobFlags.Started))
             states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);

@@ -2,7 +2,7 @@ using RaftQueue.Jobs.State;
 
 namespace RaftQueue.Jobs;
 
-/// <summary>The rules that dead letters and moved jobs share: both are copies of a job in another queue.</summary>
+/// <summary>Helpers for dead-lettering and moving jobs. Both operations create a copy of the job in another queue.</summary>
 internal static class JobCopies
 {
     /// <summary>

@@ -23,13 +23,13 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private const int PagesPerStep = 64;
 
     /// <summary>
-    /// How often an indexed search may be cut short and retried with the previous pages cached, before falling back to a full
-    /// scan.
+    /// How many times a search through the indexes may hit its disk read limit and restart before it falls back to scanning all
+    /// jobs. Each restart gets further, because the pages read earlier are cached.
     /// </summary>
     private const int MaxIndexedAttempts = 2 * MaxIndexedJobs / PagesPerStep;
 
     private readonly List<long> _ofKey = [];
-    private bool _isKeyKnown; // Whether _ofKey contains every job with the key.
+    private bool _isKeyKnown; // Whether _ofKey lists every job with the filter's unique key.
 
     /// <summary>Examines the next part of the candidate jobs, and writes a <see cref="ListedJob"/> for each match.</summary>
     /// <param name="filter">The filter.</param>
@@ -169,8 +169,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     }
 
     /// <summary>
-    /// Examines the jobs that hold or wait for a slot in their group. Jobs that are not due, wait for dependencies or are
-    /// finished are only stored with the other jobs in the same state.
+    /// Examines the jobs of the filter's group that are ready, leased, waiting for a retry, or waiting for earlier jobs of the
+    /// group. The group does not track jobs that are not due, wait for dependencies or are finished, so those must be searched
+    /// separately.
     /// </summary>
     private void ScanGroup(scoped ref Search search, QueueState queue)
     {
@@ -181,7 +182,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             Examine(ref search, queue, at.Value);
     }
 
-    /// <summary>Returns whether <see cref="ScanGroup"/> visits all of a group's jobs in this stage.</summary>
+    /// <summary>
+    /// Returns whether the jobs in <c>stage</c>, one of a queue's per-state lists or trees, are also tracked by their group, so
+    /// that <see cref="ScanGroup"/> already finds them.
+    /// </summary>
     private static bool IsInGroups(OperationStage stage) =>
         stage is not (OperationStage.Dependent or OperationStage.Scheduled or OperationStage.Dead or OperationStage.Finished);
 
@@ -203,7 +207,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         }
     }
 
-    /// <summary>Whether the stage can hold jobs that match the filter.</summary>
+    /// <summary>
+    /// Returns whether <c>stage</c>, one of a queue's per-state lists or trees, can contain jobs that match the filter.
+    /// </summary>
     public static bool CanMatch(scoped in JobFilter filter, OperationStage stage) =>
         stage switch
         {
@@ -218,8 +224,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         };
 
     /// <summary>
-    /// Estimates the number of jobs in a stage. Ready jobs span several stages but have one counter, so all of them are
-    /// attributed to <c>OperationStage.Returned</c>.
+    /// Estimates the number of jobs in <c>stage</c>, one of a queue's per-state lists or trees. Ready jobs are spread over
+    /// several of these but share one counter, so all of them are counted under <c>OperationStage.Returned</c>.
     /// </summary>
     private static long CountOf(QueueState queue, OperationStage stage) =>
         stage switch

@@ -14,10 +14,10 @@ public sealed partial class JobStore
     private bool _keyed;
     private LogIndex? _replayOf;
     private bool _isLocal;
-    private bool _wasGranted; // An earlier copy of this keyed lease request received jobs.
+    private bool _wasGranted; // An earlier copy of this lease request, which has an idempotency key, received jobs.
 
-    // The result is omitted from the response, because it is a replay that no local client awaits or that exceeds the entry's
-    // size cap.
+    // Whether the stored result of a repeated idempotency key is left out of the output, because no client on this node is
+    // waiting for it or the output is already too large.
     private bool _isWithheld;
 
     /// <summary>
@@ -47,7 +47,8 @@ public sealed partial class JobStore
             if (frame.Type < CommandFrame.FirstJobType)
                 continue;
             ApplyCommand(frame);
-            _lifecycle.TrimAfterFinish(); // Needed after any command, because even an enqueue can finish a job immediately.
+            // Evict excess finished jobs after every command, because even an enqueue can finish a job immediately.
+            _lifecycle.TrimAfterFinish();
             FireDue();
         }
 
@@ -119,7 +120,8 @@ public sealed partial class JobStore
         _entry.Output.Codes.Add(code);
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
-        // A withheld result is reported as an unknown outcome, so the request is retried and receives its grants then.
+        // If the result was left out to limit the output size, the outcome is reported as unknown. The request is then retried
+        // and receives its result, including any leased jobs.
         if (local)
             Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
     }
@@ -291,13 +293,14 @@ public sealed partial class JobStore
         _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 
     /// <summary>
-    /// Replays a stored result. For a lease request, the caller has already collected the leases that are still active.
+    /// Responds to a repeated idempotency key with the stored result. For a lease request no result is copied, because the caller
+    /// has already collected the leases that are still active.
     /// </summary>
     private void Replay(in IdempotencyRecord record)
     {
         _replayOf = new LogIndex(record.Index);
-        // An entry can contain any number of replays, so their size is capped. This only affects the node that renders them for
-        // its clients.
+        // An entry can contain any number of requests that repeat an idempotency key, so the total size of their results is
+        // capped. This affects only this node's responses, not the replicated state.
         _isWithheld = !_isLocal || _entry.Output.RenderedBytes > ApplyOutput.MaxReplayedBytes;
         if (!_isWithheld && record.Type != CommandType.Lease)
             _entry.Reply.Write(_idempotency.ReadResult(record));

@@ -91,7 +91,10 @@ public sealed partial class JobStore
         }
     }
 
-    /// <summary>Evicts one excess finished job. The timer remains until there is no excess.</summary>
+    /// <summary>
+    /// Evicts the oldest finished job if the queue retains more than <c>keepFinished</c> allows. The timer stays set, and fires
+    /// again, until the queue is within that limit.
+    /// </summary>
     private void Trim(QueueState queue, in TreeEntry timer)
     {
         if (queue.KeptFinished > _lifecycle.KeepFinished(queue))

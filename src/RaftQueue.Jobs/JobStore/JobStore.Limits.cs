@@ -6,14 +6,15 @@ namespace RaftQueue.Jobs;
 public sealed partial class JobStore
 {
     /// <summary>
-    /// Returns whether the queue may have a ready job that needs several permits. It is cheap, and may return false positives.
+    /// Returns whether the queue may have a ready job that needs permits from several named limits. The check is cheap and may
+    /// return false positives.
     /// </summary>
     public bool MayReservePermits(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { } queue && PermitReservations.MayHaveNominee(queue);
 
     /// <summary>
-    /// Returns whether a lease command must be proposed at <paramref name="nowMs"/> (Unix ms) to renew the permit claims of a job
-    /// that needs several permits. The claims lapse unless a worker keeps requesting jobs.
+    /// Returns whether a lease command must be proposed at <paramref name="nowMs"/> (Unix ms), even if no job can be leased. A
+    /// job that needs permits from several limits keeps its right to reserve them only while lease commands renew that right.
     /// </summary>
     public bool IsReservationRenewalDue(ReadOnlySpan<byte> queueName, long nowMs) =>
         _queues.Find(queueName) is { } queue

@@ -60,8 +60,8 @@ public sealed partial class JobStore
         Root.LastFence += gap;
         _operations.SkipNumbers(gap);
         Root.Delivery.UntilMs = 0;
-        // A backup may hold a message both as received and as still pending, so the receiver must still detect the duplicate
-        // after any delay.
+        // Keep idempotency keys from aging between the backup and the restore. A backup may hold a message both as received by
+        // one shard and as pending in another, so the receiver must still detect the duplicate.
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         ExpireAllLeases();

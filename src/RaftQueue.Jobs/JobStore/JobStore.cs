@@ -215,10 +215,12 @@ public sealed partial class JobStore : IDisposable
     /// Returns whether a lease request on this queue would get a job now, after other requests have taken theirs.
     /// </summary>
     /// <param name="queueName">The name in UTF-8. An unknown queue has no jobs.</param>
-    /// <param name="pullAheadMs">The request's pull-ahead, measured from the timestamp of the last entry.</param>
+    /// <param name="pullAheadMs">
+    /// How long before its due time the request accepts a job, measured from the timestamp of the last entry.
+    /// </param>
     /// <param name="taken">
-    /// The number of jobs that other requests are about to take. The cost grows with it, so beyond a few thousand the result is
-    /// false.
+    /// The number of jobs that other requests are about to take. If checking this would require counting more than a few thousand
+    /// scheduled jobs, the result is false.
     /// </param>
     public bool CanLease(ReadOnlySpan<byte> queueName, long pullAheadMs, long taken = 0)
     {
@@ -314,9 +316,9 @@ public sealed partial class JobStore : IDisposable
             : long.MaxValue;
 
     /// <summary>
-    /// Returns the number of jobs for which an enqueue must wait if the queue is full. Returns 0 if it creates no jobs, or if the
-    /// queue does not allow waiting or can never hold that many; the command itself then determines the result. This is
-    /// read-only, so a key that has just expired may count as held.
+    /// Returns how many jobs the queue must have room for before an enqueue command can proceed (<c>onFull: wait</c>). Returns 0
+    /// if the command should not wait, because it creates no jobs, the queue does not allow waiting, or the queue can never hold
+    /// that many. This is read-only, so a unique key that has just expired may still count as taken.
     /// </summary>
     public int RequiredCapacity(ReadOnlySpan<byte> enqueue)
     {

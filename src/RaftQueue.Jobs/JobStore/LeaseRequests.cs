@@ -18,7 +18,10 @@ internal sealed class LeaseRequests(
     ViewWriter views
 ) : JobStorePart(state)
 {
-    /// <summary>If the rendered grants exceed this size, buffer space for all of them is reserved in one step.</summary>
+    /// <summary>
+    /// Once a lease response exceeds this size, buffer space for all remaining jobs is reserved at once, so that the buffer does
+    /// not grow repeatedly.
+    /// </summary>
     private const int ReserveThresholdBytes = 256 * 1024;
 
     /// <summary>The estimated size of an encoded job's numeric fields and queue name, used to size the response buffer.</summary>
@@ -44,7 +47,10 @@ internal sealed class LeaseRequests(
         return Granted.Count == 0 ? ResultCode.Empty : ResultCode.Ok;
     }
 
-    /// <summary>Grants ready jobs. Jobs that are due soon are only pulled ahead if none is ready.</summary>
+    /// <summary>
+    /// Leases ready jobs from the requested queues. Only if none is ready does it lease jobs early, namely those that are due
+    /// within the request's <c>pullAheadMs</c>.
+    /// </summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
         var budget = new LeaseBudget
@@ -108,7 +114,8 @@ internal sealed class LeaseRequests(
         (-job.Priority, !job.Has(JobFlags.Returned), job.RunAt, job.Sequence);
 
     /// <summary>
-    /// Grants the earliest scheduled jobs within the pull-ahead window, regardless of priority. Retries are never pulled ahead.
+    /// Leases scheduled jobs before their due time, if they are due within the request's <c>pullAheadMs</c>. The earliest go
+    /// first, regardless of priority. Jobs that are waiting for a retry are never leased early.
     /// </summary>
     private void GrantAhead(QueueState queue, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
@@ -148,8 +155,8 @@ internal sealed class LeaseRequests(
     private bool IsExpired(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
 
     /// <summary>
-    /// Instead of leasing the job, expires it or applies the running bulk operation that has claimed it. Returns false if the
-    /// request has used up its budget for such work.
+    /// Ends a job that must not be leased, because it has expired or an accepted purge or bulk cancel has yet to process it.
+    /// Returns false if the lease request has used up its budget for such work.
     /// </summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
@@ -229,7 +236,9 @@ internal sealed class LeaseRequests(
         }
     }
 
-    /// <summary>Returns an upper bound on the rendered size of the grants from <paramref name="first"/> onward.</summary>
+    /// <summary>
+    /// Returns an upper bound on the encoded size of the leased jobs in the response, from index <paramref name="first"/> onward.
+    /// </summary>
     private int MaxRenderedBytesFrom(int first)
     {
         long bytes = 0;
@@ -243,8 +252,8 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// Collects the still active leases that the first request with this key was granted. They are rendered in their current
-    /// state.
+    /// For a repeated lease request, adds to <c>Granted</c> the leases that the original request received and that are still
+    /// active. Returns whether there are any. The response shows those jobs in their current state.
     /// </summary>
     public bool HasActiveGrants(in IdempotencyRecord record)
     {

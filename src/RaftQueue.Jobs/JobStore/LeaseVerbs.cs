@@ -143,7 +143,8 @@ internal sealed class LeaseVerbs(
                 job.RunAt = _entry.Now + item.DelayMs.Value;
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
-            // A job that only had its group slot because it was pulled ahead must not hold up the jobs that are due.
+            // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
+            // block jobs of the group that are already due.
             if (item.DelayMs is null or 0 && job.BorrowsGroupSlot)
                 states.Groups.LeaveGroup(queue, slot, ref job);
             states.Wait(queue, slot, ref job, retry: false);
@@ -251,7 +252,10 @@ internal sealed class LeaseVerbs(
         return true;
     }
 
-    /// <summary>Returns whether the lease is active, reinstating it if the call is late but still valid.</summary>
+    /// <summary>
+    /// Returns whether the lease is active. An expired lease is restored first if its token is still valid for this operation
+    /// (see <c>IsValidCall</c>).
+    /// </summary>
     private bool TryReinstate(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
     {
         bool isValid = IsValidCall(lease, end, out job, out queue, out _wasLate);

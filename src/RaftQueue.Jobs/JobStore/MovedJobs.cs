@@ -48,7 +48,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
             _state.Send(_state.ShardOf(to), CommandType.MovedJob, content.WrittenSpan);
         }
 
-        // Render the job again in its final state, because it may not be retained.
+        // Capture the job's final state again for clients that are waiting for it to finish, because the job may be removed
+        // before they can read it.
         views.CaptureAwaited(slot, _jobs.Load(slot));
         return true;
     }
@@ -98,8 +99,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     }
 
     /// <summary>
-    /// Writes the command that copies a job to the target queue. The copy keeps its due time, with two exceptions that are due
-    /// immediately: a dead job, and a job that holds a group slot, which its group would otherwise overtake.
+    /// Writes the command that copies a job to the target queue. The copy keeps the job's due time, but is due immediately if the
+    /// job is dead or is one of its group's active jobs. Otherwise, later jobs of the group could overtake it.
     /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {

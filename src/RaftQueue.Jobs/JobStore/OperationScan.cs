@@ -58,7 +58,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         return SelectionPoints;
     }
 
-    /// <summary>Moves the cursor to the next job of the stage. False at the end of the stage.</summary>
+    /// <summary>Advances the scan to the next job in the list or tree that is being scanned. Returns false at its end.</summary>
     private bool TryAdvance(
         QueueState queue,
         ref OperationRecord record,

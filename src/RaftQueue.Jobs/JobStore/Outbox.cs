@@ -48,7 +48,10 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         return ResultCode.Ok;
     }
 
-    /// <summary>Stores a reference to the copy in the original of a moved job, if the original is still retained.</summary>
+    /// <summary>
+    /// After a moved job has been delivered to another shard, records the new job's id in the original job, if the original is
+    /// still retained.
+    /// </summary>
     private void RecordMove(byte[] content, scoped in JobReference target)
     {
         var reader = new MessagePackReader(content);

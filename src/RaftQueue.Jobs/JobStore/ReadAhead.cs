@@ -20,7 +20,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private readonly List<PageNumber> _batch = []; // The pages to prefetch next.
     private bool _hasSlotMappings; // Whether the batch includes pages that map slots to record pages.
     private int _timersAhead; // How many of the next timers were prefetched.
-    private DueTree? _promoting; // The tree whose next jobs were prefetched.
+    private DueTree? _promoting; // The tree of scheduled jobs from which the next jobs to become ready were prefetched.
     private int _promotionsAhead;
     private int _scanAhead; // How many of the jobs that a scan reaches next were prefetched.
     private int _selectedAhead; // How many of the jobs that an operation processes next were prefetched.
@@ -91,7 +91,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         {
             _hasSlotMappings = true;
             if (_batch.Contains(page))
-                return; // One such page maps hundreds of jobs.
+                return; // The page is already in the batch, because one page holds the locations of hundreds of jobs.
         }
 
         _batch.Add(page);
@@ -109,7 +109,10 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchBatch();
     }
 
-    /// <summary>Prefetches the batch. Returns true if it included slot mappings, whose records can now be prefetched.</summary>
+    /// <summary>
+    /// Prefetches the collected pages. Returns true if some of them hold the locations of job records, in which case the caller
+    /// can now prefetch the records themselves.
+    /// </summary>
     private bool FetchBatch()
     {
         if (_batch.Count > 0)

@@ -94,7 +94,10 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         _timers.Insert(TimerKind.Groups, _entry.Now, 0, queue.Page.Value);
     }
 
-    /// <summary>Admits one job, or advances to the next group. The timer remains until all groups have been visited.</summary>
+    /// <summary>
+    /// Performs one step of unblocking jobs after <c>groupConcurrency</c> was raised: makes one waiting job ready, or advances to
+    /// the next group. The timer stays set until all groups have been visited.
+    /// </summary>
     public void AdmitNext(QueueState queue, in TreeEntry timer)
     {
         _queues.MarkDirty(queue);

@@ -74,8 +74,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Loads the job's run data and releases its reference to the lease request's idempotency key, which is removed when its last
-    /// lease ends.
+    /// Loads the job's attempt history into <c>JobTable.Run</c>, and records that one lease of the lease request's idempotency
+    /// key has ended. The key is removed when its last lease ends.
     /// </summary>
     public void EndLease(in JobRecord job)
     {
@@ -120,8 +120,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
                     : rare.KeepMs ?? _state.Settings.DefaultKeepMs
             );
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
-        // A dead job is retained much longer than its neighbors, so move its data to avoid keeping an otherwise empty page
-        // allocated.
+        // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep
+        // an otherwise empty page allocated.
         if (state == JobState.Dead)
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
         job.State = state;
@@ -349,7 +349,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Free(slot, job);
     }
 
-    /// <summary>Releases a unique key whose window has ended, and removes its timer.</summary>
+    /// <summary>
+    /// Releases a job's unique key at the end of its deduplication window, and removes the window's timer. Frees the job's record
+    /// if it remained only to hold the key.
+    /// </summary>
     public void EndWindow(long slot)
     {
         JobRecord job = _jobs.Load(slot);

@@ -30,7 +30,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     public PermitReservations Reservations { get; } = new(state);
 
-    /// <summary>Adds a ready job to its wait list.</summary>
+    /// <summary>Adds a ready job to the wait list that it shares with the jobs that need the same set of named limits.</summary>
     public void Enter(QueueState queue, long slot, ref JobRecord job)
     {
         if (!job.Has(JobFlags.Returned))
@@ -70,8 +70,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the slot of the first ready job with limits that may start, or 0 if there is none. Wait lists that turn out to
-    /// have no capacity are put on hold.
+    /// Returns the slot of the first ready job whose named limits allow it to start, or 0 if there is none. Jobs with the same
+    /// limits share a wait list; a list with an exhausted limit is skipped until that limit has a free permit.
     /// </summary>
     /// <param name="steps">How many more wait lists may be examined.</param>
     /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
@@ -102,8 +102,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the slot of the job for which permits are reserved if all its permits are available, otherwise 0. The job's wait
-    /// list may be on hold.
+    /// Returns the slot of the job for which the queue is reserving permits to prevent starvation, if that job can now get all
+    /// its permits. Otherwise returns 0. The job is returned even if lease requests are skipping its wait list.
     /// </summary>
     public long NextReserved(QueueState queue) =>
         PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasCapacity(_jobs.Load(slot)) ? slot : 0;
@@ -170,8 +170,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public long? OldestRunAt(QueueState queue)
     {
         long? oldest = null;
-        // The oldest job is found by checking the first job of each priority, once for released jobs and once for the others,
-        // because sort keys reflect age only within those ranges.
+        // Sort keys reflect age only among jobs of the same priority, and jobs that a worker released sort separately from the
+        // rest. So check the first job of each such range.
         for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
@@ -284,7 +284,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
         ReadOnlySpan<byte> full = FirstExhaustedLimit(job);
-        // A permit from another shard is requested only once a worker is available, so the list stays open until then.
+        // If the exhausted limit is managed by another shard, keep the list visible to lease requests. A permit is requested from
+        // that shard only when a lease request tries the list.
         if (full.IsEmpty || _uses.HasRemoteHome(full))
             queue.Limited.Open(first);
         else
@@ -299,8 +300,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Removes a wait list from the open or held set, because its head changes or it is being re-evaluated. Returns true if the
-    /// list was open.
+    /// Removes a wait list from the lists that lease requests try (open), or from those that wait for an exhausted limit (held).
+    /// Called when the list's first job changes or the list is re-evaluated. Returns true if the list was open.
     /// </summary>
     /// <param name="first">The head of the wait list.</param>
     /// <param name="job">Any job with the same limits. The head itself may have unsaved changes.</param>
@@ -323,8 +324,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// After an open wait list has been tried, opens the next list that is held by each of the job's limits. If a limit has no
-    /// free permit, the list is opened once it has one.
+    /// For each of the job's limits, makes the next wait list that is waiting for that limit available to lease requests, either
+    /// now or once the limit has a free permit. Called after the job's own wait list has been tried, so that the lists are woken
+    /// one at a time.
     /// </summary>
     private void OpenSuccessors(QueueState queue, in JobRecord job)
     {

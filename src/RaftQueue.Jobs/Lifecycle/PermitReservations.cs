@@ -22,14 +22,16 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// </summary>
     private const long MaxRateWaitMs = 5_000;
 
-    /// <summary>A lease request examines at most this many wait lists to find a nominee.</summary>
+    /// <summary>
+    /// The maximum number of wait lists that a lease request examines to find the job for which permits may be reserved.
+    /// </summary>
     private const int MaxWaitListsExamined = 32;
 
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// The limits on which the current lease request has released a reserved permit. The request reopens their wait lists itself,
-    /// because the timers that normally do so fire only after it.
+    /// The limits on which the current lease request has cancelled a permit reservation. The request itself wakes the jobs that
+    /// wait for these limits, because the timers that normally do so fire only after the request.
     /// </summary>
     public List<byte[]> Released { get; } = [];
 
@@ -40,13 +42,16 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     public static bool MayHaveNominee(QueueState queue) =>
         queue.HasLimits ? queue.Count(JobState.Ready) > 0 : queue.Record.ReadyLimited > 0 && queue.Limited.AnyWithSeveralLimits;
 
-    /// <summary>Whether a lease request is needed to make or renew claims, even if no job can be leased.</summary>
+    /// <summary>
+    /// Returns whether a lease command is needed, even if no job can be leased, so that a job that needs several limits gains or
+    /// renews its right to reserve their permits.
+    /// </summary>
     public bool IsRenewalDue(QueueState queue, long now) =>
         MayHaveNominee(queue) && now >= queue.Limited.NominatedAt + RenewAfterMs && FindNominee(queue) != 0;
 
     /// <summary>
-    /// Chooses the queue's first ready job that needs several permits and claims its limits, unless an earlier job has claimed
-    /// one of them. Called for a lease request if <see cref="MayHaveNominee"/> is true.
+    /// Chooses the queue's first ready job that needs several limits, and gives it the right to reserve their permits (a claim),
+    /// unless an earlier job has that right on one of them. Called for a lease request if <see cref="MayHaveNominee"/> is true.
     /// </summary>
     public void Nominate(QueueState queue)
     {
@@ -78,7 +83,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
 
     /// <summary>
-    /// Records that a job has acquired a permit of each of these limits, and starts reserving if it overtook a nominee.
+    /// Called when a job has acquired a permit of each of these limits. If it took the last permit ahead of an earlier job that
+    /// needs more limits and has a claim on that one, permits are reserved for the earlier job from now on.
     /// </summary>
     public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
     {
@@ -97,7 +103,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         }
     }
 
-    /// <summary>Withdraws the nomination of a job that is leaving the ready state.</summary>
+    /// <summary>
+    /// Called when a job leaves the ready state. If it is the job for which the queue may reserve permits, cancels its
+    /// reservations.
+    /// </summary>
     public void Leave(QueueState queue, long slot, in JobRecord job)
     {
         if (NomineeOf(queue) == slot)
@@ -105,7 +114,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Releases the claims of the queue's nominated job, if any. Must be called before the queue's limits change.
+    /// Deselects the job for which the queue may reserve permits, if any, and cancels its reservations. Must be called before the
+    /// queue's limits change.
     /// </summary>
     public void Withdraw(QueueState queue)
     {
@@ -133,8 +143,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Claims all limits of the job. An unused rate permit is lost, so rates are reserved last: after all concurrency limits, and
-    /// after rates with longer intervals.
+    /// Registers the job with each of its limits, and reserves permits for it if a later job has overtaken it. An unused rate
+    /// permit is lost, so a rate limit is reserved last: after all concurrency limits, and after rates with longer intervals.
     /// </summary>
     private void Claim(long slot, JobRecord job, long untilMs)
     {
@@ -165,7 +175,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 
     private long SpanMsOf(byte[] name) => _state.Limits.For(name)!.Rate?.PerMs ?? 0;
 
-    /// <summary>Returns the job that has a claim on the limit, unless it is <paramref name="job"/> itself.</summary>
+    /// <summary>
+    /// Returns the job that has the right to reserve a permit of this limit, or null if there is none or it is
+    /// <paramref name="job"/> itself.
+    /// </summary>
     private JobRecord? RivalOn(byte[] name, in JobRecord job) =>
         _uses.ClaimOn(name, _entry.Now) is { Slot: not 0 } claim && claim.Sequence != job.Sequence
             ? _jobs.Load(claim.Slot)
@@ -183,7 +196,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         return found != 0 && Precedes(_jobs.Load(found), _jobs.Load(plain)) ? found : plain;
     }
 
-    /// <summary>Returns whether the job needs several permits and none of its limits has a concurrency of zero.</summary>
+    /// <summary>
+    /// Returns whether permits may be reserved for the job: it must need several limits, and none of them may have a concurrency
+    /// of zero, because the job could then never start.
+    /// </summary>
     private bool IsEligible(long slot) =>
         PermitsOf(_jobs.Load(slot)) is { Count: > 1 } needed
         && needed.TrueForAll(name => _state.Limits.For(name)!.Concurrency != 0);

@@ -26,7 +26,8 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the token bucket's debt at the timestamp of the current entry or, between entries, of the last one.
+    /// Returns how much of the queue's token bucket has been consumed and not yet refilled, as of the current log entry or,
+    /// between entries, the last one.
     /// </summary>
     public long Debt(QueueState queue, RateLimit rate) =>
         rate.DebtAfter(queue.Record.Debt, Math.Max(_entry.Now, _state.Root.LastTimestampMs) - queue.Record.DebtAt);

@@ -13,8 +13,9 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// Estimates how many jobs the queue's limits allow to start. Returns at least 1 unless the queue is on hold, because only a
-    /// lease request can put it on hold.
+    /// Estimates how many jobs the limits in the queue's <c>defaults.limits</c> allow to start. Returns 0 only if the queue is
+    /// already registered as waiting for one of them. Otherwise returns at least 1, because a lease request must run to register
+    /// the queue.
     /// </summary>
     public long ExpectedPermits(QueueState queue)
     {
@@ -28,7 +29,10 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         return Math.Max(1, free);
     }
 
-    /// <summary>Returns whether each limit has a free permit, and puts the queue on hold otherwise.</summary>
+    /// <summary>
+    /// Returns whether each limit in the queue's <c>defaults.limits</c> has a free permit. If one has none, registers the whole
+    /// queue as waiting for that limit.
+    /// </summary>
     /// <param name="queue">A queue with a job that could otherwise start.</param>
     /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
     public bool CheckOrHold(QueueState queue, int wantedJobs)
@@ -66,7 +70,8 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         {
             if (LimitNames.Contains(except, names.Current))
                 continue;
-            // A job that names the limit itself holds its one permit either way.
+            // Exclude leased jobs that list this limit in their own `limits`. They hold one permit whether or not the queue also
+            // names the limit.
             long jobs = queue.Count(JobState.Leased) - queue.Limited.Counts.Leased(_state.NumberOf(names.Current));
             _uses.AddRunning(names.Current, sign * jobs, _entry.Now);
         }

@@ -105,8 +105,8 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>
-    /// Schedules the job for <see cref="JobRecord.RunAt"/>. If the job is already due and no earlier job of the queue is still
-    /// waiting to be promoted, it becomes ready immediately. A job with unmet dependencies stays blocked.
+    /// Schedules the job for <see cref="JobRecord.RunAt"/>. A job that is already due becomes ready immediately, unless it is a
+    /// retry or would overtake due jobs that have not been made ready yet. A job with unmet dependencies stays blocked.
     /// </summary>
     public void Wait(QueueState queue, long slot, ref JobRecord job, bool retry)
     {

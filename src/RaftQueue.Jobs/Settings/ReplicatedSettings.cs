@@ -39,8 +39,8 @@ public sealed record ReplicatedSettings
     public int OperationJobsPerEntry { get; init; } = 250;
 
     /// <summary>
-    /// How far ahead waiting jobs are clustered into pages by due time. Jobs that are due beyond this horizon share pages with
-    /// earlier ones.
+    /// The time span over which waiting jobs are grouped into pages by due time. The grouping wraps around, so jobs that are due
+    /// further ahead share pages with earlier ones.
     /// </summary>
     public long HorizonMs { get; init; } = 1L << 32;
 
@@ -51,8 +51,8 @@ public sealed record ReplicatedSettings
     public long PagesPerDistrict { get; init; } = 32;
 
     /// <summary>
-    /// The state size, in pages, from which scattered single-entry updates are buffered until many of them can be written to one
-    /// page.
+    /// The number of pages from which the state counts as large. In a large state, scattered index updates are buffered, so that
+    /// many of them can be written to a page at once.
     /// </summary>
     public long LargeStatePages { get; init; } = 65_536;
 

@@ -20,11 +20,16 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 
     private readonly PageHeader _header = new(pages, PageNumber.Root, header, CounterField + sizeof(long));
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
-    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField); // (sender << 32, number, slot)
-    private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField); // (sender, arrival, slot)
+
+    // Entries: (sender shard << 32, message number, receipt slot)
+    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField);
+
+    // Entries: (sender shard, arrival order, receipt slot)
+    private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField);
 
     /// <summary>
-    /// The key of a message: its number (8 bytes), four zero bytes and the sender (2). It is also the body hash.
+    /// Builds the idempotency key of a message between shards from the message's number (8 bytes), four zero bytes and the
+    /// sending shard (2 bytes). The same value serves as the hash of the request body.
     /// </summary>
     public static CommandEnvelope KeyOf(ulong number, ShardId sender)
     {

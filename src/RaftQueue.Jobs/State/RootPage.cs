@@ -44,7 +44,10 @@ internal struct RootPage
     /// <summary>The fence of the newest lease; 0 before the first.</summary>
     public ulong LastFence;
 
-    /// <summary>Added to the versions of all jobs: see <see cref="JobStore.SkipNumbersAfterRestore"/>.</summary>
+    /// <summary>
+    /// An offset that is added to every job's version. A restore from a backup raises it, so that versions issued by the original
+    /// cluster are not reused (see <see cref="JobStore.SkipNumbersAfterRestore"/>).
+    /// </summary>
     public long VersionsBefore;
 
     /// <summary>
@@ -53,13 +56,18 @@ internal struct RootPage
     /// </summary>
     public ulong HashSeed;
 
-    /// <summary>The page of <see cref="RequestWindows"/>.</summary>
+    /// <summary>
+    /// The number of the page in which <see cref="RequestWindows"/> tracks applied requests to detect duplicates.
+    /// </summary>
     public uint RequestsPage;
     public ushort Shard;
 
     public DeliveryPause Delivery;
 
-    /// <summary>See <see cref="IdempotencyKeys.ClockOffsetMs"/>.</summary>
+    /// <summary>
+    /// The total time between backups and their restores, during which idempotency keys do not age. See
+    /// <see cref="IdempotencyKeys.ClockOffsetMs"/>.
+    /// </summary>
     public long IdempotencyClockOffsetMs;
 
     public static RootPage Create(PageStore pages, ShardId shard)

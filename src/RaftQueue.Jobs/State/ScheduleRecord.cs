@@ -39,7 +39,8 @@ internal struct ScheduleRecord
     public NameBytes Name;
 
     /// <summary>
-    /// The schedule's first <see cref="Number"/>. Jobs with a lower sequence belong to an earlier schedule of the same name.
+    /// The value of <see cref="Number"/> when the schedule was created, which is taken from the job sequence counter. Jobs with a
+    /// lower sequence number belong to an earlier schedule of the same name.
     /// </summary>
     public ulong FirstNumber;
 

@@ -83,7 +83,10 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         _slab.Write(slot, schedule);
     }
 
-    /// <summary>Assigns a new number to a created or changed schedule and clears its fire times.</summary>
+    /// <summary>
+    /// Gives a new or changed schedule a new version number and clears its fire times, so that times computed for the old version
+    /// are ignored.
+    /// </summary>
     public void Restart(long slot, ref ScheduleRecord schedule, ulong number, long now)
     {
         SetTimer(slot, ref schedule, 0);

@@ -12,9 +12,10 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
 {
     private const int MaxFormerHolders = 16;
 
-    // Flag bits in an index value, above the slot. For former holders, keys with equal hashes are treated as one key.
+    // Flag bits in an index value, above the job's slot. This one marks a job that has the unique key but no longer holds it.
+    // Such entries are matched by hash only, so colliding keys are treated as one.
     private const long FormerHolderBit = 1L << 46;
-    private const long OverflowCountBit = 1L << 47; // the value is a count, not a slot
+    private const long OverflowCountBit = 1L << 47; // the value counts former key holders that are not indexed
 
     private ulong _seed;
 

@@ -13,19 +13,23 @@ public sealed partial class BlobStore
     /// <summary>The highest district number. Blobs with the same district number are stored in the same pages.</summary>
     public const int MaxDistrict = 2_048;
 
-    private const int ClassBits = 8; // the low bits of a page's tag; the district is stored above them
+    // A page's tag holds the size class in this many low bits, and the district (page group) above them.
+    private const int ClassBits = 8;
 
     private const int MinSparsePages = 16;
     private const int SparseShare = 3;
 
-    // the free-list page for each range of districts, or 0
+    // For each range of districts (groups of pages), the page that holds their free lists, or 0 if it is not allocated.
     private readonly PagedArray _districts = new(pages, headerPage, headerOffset + DistrictsField);
     private readonly byte[] _moving = new byte[BlobClasses.MaxCell];
 
     private static readonly int DistrictBytes = BlobClasses.Count * sizeof(uint);
     private static readonly int DistrictsPerPage = PageStore.PageSize / DistrictBytes;
 
-    /// <summary>Returns the district of the page that holds a blob, or 0 for a blob that has its own chain of pages.</summary>
+    /// <summary>
+    /// Returns the district (the group of pages) in which a blob is stored, or 0 for a large blob that has its own chain of
+    /// pages.
+    /// </summary>
     public int DistrictOf(BlobRef blob)
     {
         if (blob.IsChain)
@@ -34,7 +38,10 @@ public sealed partial class BlobStore
         return DistrictOfTag(CellPage.Tag(page.Read));
     }
 
-    /// <summary>Moves a blob to a district. Only the returned reference is valid afterwards.</summary>
+    /// <summary>
+    /// Moves a blob to the pages of a district, a group of pages for blobs that are used together. Only the returned reference is
+    /// valid afterwards.
+    /// </summary>
     public BlobRef Move(BlobRef blob, int district)
     {
         if (blob.IsNone || blob.IsChain || DistrictOf(blob) == district)
@@ -45,7 +52,10 @@ public sealed partial class BlobStore
         return moved;
     }
 
-    /// <summary>Pins a blob that is stored in a cell.</summary>
+    /// <summary>
+    /// Pins the page of a small blob in memory and returns a handle for accessing the blob in place. The blob must not be one
+    /// that has its own chain of pages.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RecordHandle Pin(BlobRef blob, PageIntent intent)
     {
@@ -60,7 +70,8 @@ public sealed partial class BlobStore
     private static int DistrictOfTag(uint tag) => (int)(tag >> ClassBits);
 
     /// <summary>
-    /// Returns the location of the free list's head for a district and size class, allocating its page if necessary.
+    /// Returns where the head of a free list is stored, allocating that page if necessary. There is one list of pages with free
+    /// cells for each district (group of pages) and size class.
     /// </summary>
     private PageHeader FreeListOf(uint classes, int district, int sizeClass)
     {

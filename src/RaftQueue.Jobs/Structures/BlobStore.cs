@@ -38,7 +38,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
 
     /// <summary>Stores a copy of <paramref name="data"/>, which may be empty and must not exceed 16 MiB.</summary>
     /// <param name="district">
-    /// A district up to <see cref="MaxDistrict"/>. It is ignored for a blob that needs its own chain of pages.
+    /// The group of pages in which to store the blob, up to <see cref="MaxDistrict"/>. It is ignored for a blob that needs its
+    /// own chain of pages.
     /// </param>
     public BlobRef Write(ReadOnlySpan<byte> data, int district = 0)
     {
@@ -200,7 +201,8 @@ public sealed partial class BlobStore(PageStore pages, PageNumber headerPage, in
     }
 
     /// <summary>
-    /// Updates the blob count and returns the class page, which is allocated with the first blob and freed with the last.
+    /// Adds <c>count</c> to the number of blobs, and returns the page that holds each size class's free list and counters. That
+    /// page is allocated with the first blob and freed with the last.
     /// </summary>
     private uint UpdateCount(int count)
     {

@@ -190,7 +190,10 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         _buckets.Set(bucket, next);
     }
 
-    /// <summary>Adds a bucket to the next group and redistributes the group's entries.</summary>
+    /// <summary>
+    /// Grows the hash index by one bucket. The bucket joins the next group of buckets in round-robin order, and only that group's
+    /// entries are redistributed.
+    /// </summary>
     private void Expand(HashShape shape)
     {
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
@@ -199,7 +202,10 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         Redistribute(chains[..shape.GroupSize], new HashShape(shape.Buckets + 1));
     }
 
-    /// <summary>Removes the last bucket from its group and redistributes the group's entries.</summary>
+    /// <summary>
+    /// Shrinks the hash index by its last bucket. Only the entries of the group of buckets to which it belonged are
+    /// redistributed.
+    /// </summary>
     private void Contract(HashShape shape)
     {
         Span<uint> chains = stackalloc uint[HashShape.MaxGroup];
@@ -220,7 +226,7 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
         }
     }
 
-    /// <summary>Reinserts every entry of the chains and frees their pages.</summary>
+    /// <summary>Reinserts every entry of the given buckets, each a chain of linked pages, and frees those pages.</summary>
     private void Redistribute(ReadOnlySpan<uint> chains, HashShape shape)
     {
         Span<byte> copy = stackalloc byte[PageStore.PageSize];

@@ -12,7 +12,10 @@ namespace RaftQueue.Jobs.Structures;
 /// </remarks>
 internal readonly struct HashShape
 {
-    /// <summary>The maximum number of buckets in a group.</summary>
+    /// <summary>
+    /// The maximum number of buckets in a group, which is the set of buckets whose entries are redistributed together when the
+    /// index grows or shrinks.
+    /// </summary>
     public const int MaxGroup = 4;
 
     private readonly int _groupBits;
@@ -33,12 +36,15 @@ internal readonly struct HashShape
     /// </summary>
     public uint Expanded { get; }
 
-    /// <summary>The number of buckets in a group that has not grown in this round.</summary>
+    /// <summary>
+    /// The number of buckets in each bucket group that has not grown yet in the current round. A round of growth adds one bucket
+    /// to every group, one group at a time.
+    /// </summary>
     public int GroupSize { get; }
 
     /// <summary>
-    /// The entry count above which the index adds a bucket. The threshold rises during a round of growth: the first group grows
-    /// when it is 80% full, and the last when it is about 95% full.
+    /// The entry count above which the index adds a bucket. Buckets are added to one bucket group after another, and the
+    /// threshold rises along the way: the first group grows when it is 80% full, and the last when it is about 95% full.
     /// </summary>
     public long ExpandAbove => (long)GroupSize * BucketPage.Capacity * ((80L << _groupBits) + 15L * Expanded) / 100;
 
@@ -52,7 +58,8 @@ internal readonly struct HashShape
         uint group = hash & ((1u << _groupBits) - 1);
         int size = group < Expanded ? GroupSize + 1 : GroupSize;
         uint column = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
-        // With four buckets, the columns alternate between the two halves that will become separate groups.
+        // A group of four buckets later becomes two groups of two, made of its even and its odd columns (positions in the group).
+        // Mapping the first half of the hash range to the even columns lets that split happen without moving entries.
         if (size == MaxGroup)
             column = ((column & 1) << 1) | (column >> 1);
         return BucketIn(group, (int)column);

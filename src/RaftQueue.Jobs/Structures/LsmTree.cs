@@ -26,8 +26,8 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     private const int MaxMoved = 128;
     private const int MaxCopied = PageStore.MaxPrefetchedPages;
 
-    // The merge step while the small tree has a backlog, as when the state has just become large. It is smaller, to limit the
-    // cost of one insertion.
+    // The most entries that one insertion moves to the large tree while the small tree is over twice its target size, as when
+    // merging has just been enabled. It is lower than usual, to limit the cost of one insertion.
     private const int MaxMovedWhenBacklogged = 8;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
@@ -37,7 +37,10 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     public long Count => _recent.Count + _merged.Count;
 
     /// <summary>Adds an entry that is not in the set.</summary>
-    /// <param name="mayMerge">Whether entries may be merged into the large tree, which does not pay off in a small state.</param>
+    /// <param name="mayMerge">
+    /// Whether this call may move entries from the small tree of recent insertions to the large main tree. That does not pay off
+    /// while the shard holds little data.
+    /// </param>
     public void Insert(in TreeEntry entry, bool mayMerge)
     {
         Invariant.That(_recent.Insert(entry), "an entry is inserted only once");
@@ -87,7 +90,8 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
         ReadOnlySpan<TreeEntry> recent = merging[.._recent.CopyThrough(time, merging[..into.Length])];
         int merged = _merged.CopyThrough(time, into);
         int count = Math.Min(into.Length, recent.Length + merged);
-        // First count how many entries come from each tree. Then merge from the end, so that no unread entry is overwritten.
+        // Merge the two sorted lists in place in `into`. First count how many entries come from each tree, then fill `into` from
+        // the end, so that no unread entry is overwritten.
         int fromRecent = 0;
         for (int fromMerged = 0; fromRecent + fromMerged < count; )
         {
@@ -116,12 +120,14 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     }
 
     /// <summary>
-    /// Returns the page to which an entry with this time would be added, or the default value if the small tree is empty.
+    /// Returns the page to which an entry with this time would be added. New entries go to a small tree of recent insertions; if
+    /// that tree is empty, returns the default value.
     /// </summary>
     public PageNumber PageOf(long time) => _recent.PageOf(time);
 
     /// <summary>
-    /// Returns the page of the large tree that would hold an entry with this time, or the default value if that tree is empty.
+    /// Returns the page that would hold an entry with this time once it has been merged into the large main tree, or the default
+    /// value if that tree is empty.
     /// </summary>
     public PageNumber MergedPageOf(long time) => _merged.PageOf(time);
 
@@ -135,7 +141,10 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
         }
     }
 
-    /// <summary>Moves the next run of entries that belong to one leaf of the large tree into that leaf.</summary>
+    /// <summary>
+    /// Performs one merge step: moves the next entries of the small tree of recent insertions to the large main tree, as far as
+    /// they belong to the same leaf there.
+    /// </summary>
     private void MergeNextLeaf(int maxEntries)
     {
         if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next))

@@ -94,7 +94,8 @@ public sealed partial class OrderedTree
         right.SetNext(left.Next);
         left.SetNext(fresh.Value);
         int moved = left.Count / 2;
-        // An inner node has at least two children, so that every child has a sibling to merge with.
+        // When appending, a new leaf takes no existing entry. A new inner node takes one, because it needs at least two children
+        // so that every child has a sibling to merge with.
         if (appends)
             moved = left.IsLeaf ? 0 : 1;
         left.MoveRight(right, moved);

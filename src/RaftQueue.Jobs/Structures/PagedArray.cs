@@ -208,7 +208,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     {
         if (chunk >= (uint)_chunks.Length)
             return;
-        // The first chunk's array is reused, so that alternating between zero and one element does not allocate.
+        // Keep and clear the array that caches the first leaf page, so that a length that alternates between zero and one does
+        // not allocate each time.
         uint[]? kept = chunk == 0 ? _chunks[0].Values : null;
         kept?.AsSpan().Clear();
         _chunks[chunk] = new Chunk { Values = kept };

@@ -25,11 +25,14 @@ public sealed class RecordSlab
 
     private const int CountField = 0;
     private const int FreeListField = 8; // head of the list of pages with free cells
-    private const int VacantField = 12; // first directory index without a page, plus one
+
+    // head of the list of directory indexes whose page was freed, stored as index + 1; 0 if there is none
+    private const int VacantField = 12;
     private const int RecordSizeField = 16;
     private const int DirectoryField = 20;
 
-    // A directory element is either a page number, or this bit combined with the next vacant index plus one.
+    // Marks a directory element whose page was freed. Such elements form a linked list for reuse: the remaining bits hold the
+    // next one's index plus one. An element without this bit is a page number.
     private const uint VacantBit = 1u << 31;
     private const int SlotBits = 48;
 
@@ -57,7 +60,9 @@ public sealed class RecordSlab
 
     public long Count => _header.GetInt64(CountField);
 
-    /// <summary>No slot above this value is allocated. It decreases only when the slab becomes empty.</summary>
+    /// <summary>
+    /// An upper bound for the slots (record numbers) in use. It decreases only when all records have been freed.
+    /// </summary>
     public long HighWater => (long)_directory.Length << _cellBits;
 
     /// <summary>
@@ -170,8 +175,9 @@ public sealed class RecordSlab
     public long EndOfPage(long slot) => ((((slot - 1) >> _cellBits) + 1) << _cellBits) + 1;
 
     /// <summary>
-    /// Returns the first allocated slot above <paramref name="after"/> (0 to start) and up to <paramref name="through"/>, or 0 if
-    /// there is none. Vacant pages are skipped one at a time, so latency-sensitive callers should pass a bound.
+    /// Returns the first allocated slot (record number) above <paramref name="after"/> (0 to start) and up to
+    /// <paramref name="through"/>, or 0 if there is none. The search takes one step for each freed page that it passes, so
+    /// latency-sensitive callers should pass a bound.
     /// </summary>
     public long NextAllocated(long after, long through = long.MaxValue)
     {

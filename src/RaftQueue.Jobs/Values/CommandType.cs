@@ -17,7 +17,10 @@ public enum CommandType : ushort
     Cancel = 27,
     PutQueue = 28,
 
-    /// <summary>Releases leases whose caller has disconnected. It is proposed by the node that requested them.</summary>
+    /// <summary>
+    /// Releases leases that never reached the client, for example because it disconnected. The node that requested the leases for
+    /// the client proposes this command.
+    /// </summary>
     Revoke = 29,
     Purge = 30,
     Redrive = 31,
@@ -25,17 +28,24 @@ public enum CommandType : ushort
     Bulk = 33,
     Change = 34,
 
-    /// <summary>Inserts a job that died in another shard. It is sent by that shard's leader.</summary>
+    /// <summary>
+    /// Inserts a dead job from another shard into its dead letter queue in this shard. The other shard's leader sends this
+    /// command.
+    /// </summary>
     DeadLetter = 35,
 
-    /// <summary>Records the outcome of a message to another shard. It is proposed by the leader.</summary>
+    /// <summary>
+    /// Records how another shard responded to a command that this shard sent to it, such as a request to insert a moved job. This
+    /// shard's leader proposes it.
+    /// </summary>
     Delivered = 36,
 
     /// <summary>Enqueues the follow-up jobs of a job in another shard. It is sent by that shard's leader.</summary>
     FollowUps = 37,
 
     /// <summary>
-    /// Subscribes another shard to jobs of this shard that its own jobs depend on. It is sent by that shard's leader.
+    /// Asks this shard to report the status of some of its jobs to another shard, where jobs depend on them. The other shard's
+    /// leader sends this command.
     /// </summary>
     Await = 38,
 
@@ -56,7 +66,10 @@ public enum CommandType : ushort
     /// <summary>Inserts a job that was moved from another shard. It is sent by that shard's leader.</summary>
     MovedJob = 47,
 
-    /// <summary>Requests, lends or returns permits of a cluster-wide limit. It is sent by another shard's leader.</summary>
+    /// <summary>
+    /// Requests, lends or returns permits of a rate or concurrency limit that all shards share. A job needs a permit to start.
+    /// Another shard's leader sends this command.
+    /// </summary>
     LimitPermits = 48,
     Pause = 50,
     Resume = 51,

@@ -1,8 +1,8 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Validates limit names, which follow the rules of <see cref="QueueName"/>. A setting's name may also end in <c>*</c>, in which
-/// case it applies to all names with that prefix.
+/// Validates the names of rate and concurrency limits, which follow the rules of <see cref="QueueName"/>. When a limit is
+/// configured, its name may also end in <c>*</c>; the configuration then applies to all names with that prefix.
 /// </summary>
 public static class LimitName
 {

@@ -5,10 +5,16 @@ public enum ResultCode : byte
 {
     Ok = 0,
 
-    /// <summary>A lease request found no job. Its request number may be used again.</summary>
+    /// <summary>
+    /// A lease request found no job. The request is not recorded as applied, so it can be submitted again with the same request
+    /// number without counting as a duplicate.
+    /// </summary>
     Empty = 1,
 
-    /// <summary>The request number was already applied, so the first copy determined the outcome.</summary>
+    /// <summary>
+    /// The command is a second copy of a request that was already applied, as identified by its request number. It is ignored,
+    /// and the first copy's outcome holds.
+    /// </summary>
     DuplicateRequest = 2,
     InvalidCommand = 3,
     UniqueConflict = 4,
@@ -23,7 +29,9 @@ public enum ResultCode : byte
     /// <summary>The limit on idempotency keys has been reached, and the oldest key is too recent to be evicted.</summary>
     IdempotencyFull = 12,
 
-    /// <summary>The state is above its high-water mark, so new work is rejected.</summary>
+    /// <summary>
+    /// The shard's stored data has reached its size limit, so commands that add data, such as enqueues, are rejected.
+    /// </summary>
     StateFull = 13,
 
     /// <summary>Too many purges, redrives and bulk changes are running, or too many finished ones are kept.</summary>

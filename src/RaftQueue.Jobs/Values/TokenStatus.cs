@@ -6,6 +6,9 @@ public enum TokenStatus : byte
     Ok = 0,
     LeaseLost = 1,
 
-    /// <summary>A follow-up job was rejected, and the lease is unchanged.</summary>
+    /// <summary>
+    /// A follow-up job, which was to be enqueued atomically with this operation, was rejected. The operation therefore had no
+    /// effect, and the lease is unchanged.
+    /// </summary>
     Refused = 2,
 }

@@ -3,9 +3,10 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// The result for one job of an accepted batch: <c>[ sequence, slot, state, created, duplicate, replaced|nil ]</c>. For a
-/// duplicate, the id and state are those of the job that holds the key. <see cref="Replaced"/> is null unless the enqueue
-/// requested replacement.
+/// The result for one job of an accepted batch enqueue: <c>[ sequence, slot, state, created, duplicate, replaced|nil ]</c>.
+/// Sequence and slot form the job's id. For a duplicate, the id and state are those of the existing job that holds the unique
+/// key. <see cref="Replaced"/> is whether that job was updated with the new values, or null unless the enqueue set
+/// <c>onConflict</c> to <c>replace</c>.
 /// </summary>
 public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState State, bool Created, bool Duplicate, bool? Replaced)
 {

@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>One row of a lease result: <c>[ job, fence, expiresAt, remainingMs ]</c>.</summary>
+/// <summary>
+/// One leased job in the result of a lease request, encoded as <c>[ job, fence, expiresAt, remainingMs ]</c>. <c>fence</c> is the
+/// lease's fencing token.
+/// </summary>
 public ref struct GrantView
 {
     internal const int FieldCount = 4;

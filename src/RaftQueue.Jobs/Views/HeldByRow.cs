@@ -10,7 +10,7 @@ public ref struct HeldByRow
     /// <summary>The limit's name in UTF-8.</summary>
     public ReadOnlySpan<byte> Limit;
 
-    /// <summary>The number of the queue's ready jobs that need a permit of the limit.</summary>
+    /// <summary>The number of the queue's ready jobs that this rate or concurrency limit applies to.</summary>
     public long Jobs;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out HeldByRow row)

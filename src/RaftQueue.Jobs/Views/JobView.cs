@@ -11,16 +11,26 @@ public ref struct JobView
 {
     internal const int FieldCount = 27;
 
-    /// <summary>The field count for a job that was moved to or from another queue.</summary>
+    /// <summary>
+    /// The length of the encoded array for a job that was moved to or from another queue. Optional fields come last and are left
+    /// out if unused.
+    /// </summary>
     internal const int MovedFieldCount = 29;
 
-    /// <summary>The field count for a job with a group.</summary>
+    /// <summary>
+    /// The length of the encoded array for a job that belongs to a group. Optional fields come last and are left out if unused.
+    /// </summary>
     internal const int GroupedFieldCount = 30;
 
-    /// <summary>The field count for a job with dependencies or dependents.</summary>
+    /// <summary>
+    /// The length of the encoded array for a job with dependencies or dependents. Optional fields come last and are left out if
+    /// unused.
+    /// </summary>
     internal const int DependentFieldCount = 32;
 
-    /// <summary>The field count for a job with named limits.</summary>
+    /// <summary>
+    /// The length of the encoded array for a job with named rate or concurrency limits, which includes all optional fields.
+    /// </summary>
     internal const int LimitedFieldCount = 34;
 
     public ulong Sequence;
@@ -107,7 +117,10 @@ public ref struct JobView
     /// <summary>The job's named limits (see <see cref="LimitNames"/>), or empty if it has none.</summary>
     public ReadOnlySpan<byte> Limits;
 
-    /// <summary>The first limit of the job or its queue that has no free permit, while the job is ready.</summary>
+    /// <summary>
+    /// The name of the limit that keeps this ready job from being leased: the first of the job's or its queue's rate and
+    /// concurrency limits that is exhausted. Empty if there is none or the job is not ready.
+    /// </summary>
     public ReadOnlySpan<byte> HeldBackBy;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)

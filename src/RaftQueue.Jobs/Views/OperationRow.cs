@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// The result of an accepted purge, redrive or bulk change: <c>[ number, slot ]</c> (see <see cref="OperationId"/>).
+/// The result of starting a background purge, redrive or bulk change: <c>[ number, slot ]</c>. Together with the shard, these
+/// form the operation's id (see <see cref="OperationId"/>).
 /// </summary>
 public readonly record struct OperationRow(ulong Number, long Slot)
 {

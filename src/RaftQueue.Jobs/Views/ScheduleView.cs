@@ -12,18 +12,27 @@ public ref struct ScheduleView
 
     public ReadOnlySpan<byte> Name;
 
-    /// <summary>The version of the schedule's timing, which changes whenever the timing does.</summary>
+    /// <summary>
+    /// A version number that changes whenever the schedule's timing (such as its cron expression or interval) changes. It
+    /// distinguishes current fire times from those computed for an earlier timing.
+    /// </summary>
     public ulong Number;
     public ScheduleSpec Spec;
     public bool Paused;
 
-    /// <summary>Every fire time up to this time is either in <see cref="Times"/> or has passed.</summary>
+    /// <summary>
+    /// The time up to which the schedule's fire times have been computed. Each fire time up to it is either in
+    /// <see cref="Times"/> or has passed.
+    /// </summary>
     public long KnownThroughMs;
 
     /// <summary>The known upcoming fire times, earliest first.</summary>
     public long[] Times;
 
-    /// <summary>The sequence of the last job that the schedule created, or 0 before the first.</summary>
+    /// <summary>
+    /// The sequence number, which is part of the job id, of the last job that the schedule created. It is 0 if the schedule has
+    /// not created a job yet.
+    /// </summary>
     public ulong LastSequence;
     public long LastSlot;
 

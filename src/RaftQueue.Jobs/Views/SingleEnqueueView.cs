@@ -12,7 +12,10 @@ public ref struct SingleEnqueueView
     public bool Created;
     public bool Duplicate;
 
-    /// <summary>Null unless the enqueue requested replacement.</summary>
+    /// <summary>
+    /// Whether the job that already held the unique key was updated with the new job's values. Null unless the enqueue set
+    /// <c>onConflict</c> to <c>replace</c>.
+    /// </summary>
     public bool? Replaced;
     public JobView Job;
 

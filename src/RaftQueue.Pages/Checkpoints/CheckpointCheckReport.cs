@@ -4,7 +4,8 @@ namespace RaftQueue.Pages;
 public sealed class CheckpointCheckReport
 {
     /// <summary>
-    /// Whether a transfer of a peer's checkpoint was in progress. The next start reuses the fetched pages that are in free slots.
+    /// Whether the node had stopped while fetching a peer's checkpoint. The pages fetched so far are still in unused parts of the
+    /// file, and the next start reuses them.
     /// </summary>
     public bool WasFetching { get; internal set; }
 

@@ -5,14 +5,16 @@ namespace RaftQueue.Pages;
 // Installing another node's checkpoint.
 public sealed partial class CheckpointFile
 {
-    // The salvageable part of a checkpoint whose table is corrupt. It is kept only while there is no other checkpoint.
+    // The readable part of a corrupt checkpoint, whose intact pages need not be fetched from a peer. It is kept only while there
+    // is no other checkpoint.
     private CheckpointState? _salvaged;
     private TableNode? _salvagedTable;
     private bool _servesSalvaged;
     private bool _installing;
     private readonly FetchMarker _marker;
 
-    // the size of the checkpoint that is or was being fetched, until its leftover pages are discarded
+    // the page count of the checkpoint being fetched from a peer; after an interruption it stays set until the fetched pages are
+    // discarded
     private long _fetchingPages;
 
     /// <summary>
@@ -78,8 +80,8 @@ public sealed partial class CheckpointFile
             int place = NextSuperblockSlot;
             var superblock = new Superblock(info, _lastSequence + 1, rootEntry, (uint)pages, map.End);
 
-            // Erase the previous checkpoint, because it may be the reason for the transfer. If the new one turns out to be
-            // corrupt, it is repaired from a peer.
+            // Erase the previous checkpoint, because its corrupt or diverged state may be why a peer's checkpoint was fetched. If
+            // the new one turns out to be corrupt, it is repaired from a peer.
             WriteSuperblock(superblock, place, erasesOther: true);
             lock (_lock)
             {
@@ -96,7 +98,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Returns the path of the marker file, which exists from the start of a transfer until the next checkpoint.
+    /// Returns the path of the marker file, which records that a peer's checkpoint is being fetched. It exists from the start of
+    /// that transfer until the next checkpoint.
     /// </summary>
     internal static string FetchingPath(string path) => path + ".fetching";
 
@@ -189,7 +192,8 @@ public sealed partial class CheckpointFile
     {
         if (_salvaged is null)
             Salvage();
-        FreeUnreferencedSlots(); // protects the salvaged slots from reuse
+        // recomputes which slots are in use, so that the intact pages of the corrupt checkpoint are not overwritten
+        FreeUnreferencedSlots();
     }
 
     private void Salvage()

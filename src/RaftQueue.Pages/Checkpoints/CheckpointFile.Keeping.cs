@@ -2,8 +2,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Checkpoint retention. The file keeps the newest checkpoint and the last earlier one that is known to hold the correct state. An
-// unconfirmed checkpoint is replaced by the next one, so no number of them can displace the confirmed one.
+// Checkpoint retention. The file keeps the newest checkpoint and the last earlier one that is confirmed, which means that its
+// state is known to match the peers'. An unconfirmed checkpoint is replaced by the next one, so no number of them can displace
+// the confirmed one.
 public sealed partial class CheckpointFile
 {
     private long _agreed = long.MaxValue;
@@ -40,7 +41,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Returns the checkpoint to retain alongside the next one, which is the newest confirmed one. The caller must hold the lock.
+    /// Returns the checkpoint to retain alongside the next one: the newest whose state is known to match the peers', or null if
+    /// there is none. The caller must hold the lock.
     /// </summary>
     private CheckpointState? CheckpointToRetain()
     {
@@ -50,8 +52,9 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Whether the older checkpoint must be retained during a write, because the newest is not confirmed yet. This does not apply
-    /// while a peer's checkpoint is installed, because the node then cannot continue from either. The caller must hold the lock.
+    /// Whether the older checkpoint must be retained while a new one is written, because the newest one's state is not yet known
+    /// to match the peers'. This does not apply while a peer's checkpoint is being installed, because the node then cannot
+    /// continue from either local one. The caller must hold the lock.
     /// </summary>
     private bool NeedsOlder => !_installing && _older is not null && !IsAgreed(_newest);
 
@@ -63,8 +66,8 @@ public sealed partial class CheckpointFile
     private bool IsAgreed(CheckpointState? state) => state is not null && state.Superblock.Info.Index <= Agreed;
 
     /// <summary>
-    /// Frees the slots of a replaced checkpoint once no store reads through its table. Returns false if there is nothing to free.
-    /// No lock may be held.
+    /// Frees the space of a checkpoint that a newer one has replaced, once the page store no longer uses its page table to read
+    /// pages. Returns false if there is nothing to free. No lock may be held.
     /// </summary>
     private bool ReleaseReplaced()
     {

@@ -1,13 +1,16 @@
 namespace RaftQueue.Pages;
 
 // Bounds the file's size. The file retains the newest checkpoint and the one before it. While a third is being written, pages
-// that changed again may be evicted too, which makes a fourth copy of the state in the worst case. Instead of growing further,
-// the file then drops the older checkpoint early or, if the newest is not confirmed, aborts the one being written. It also
-// revokes peers' readers of checkpoints that are not otherwise retained.
+// that changed again may be evicted to the file too, which makes a fourth copy of the state in the worst case. Instead of growing
+// further, the file then drops the older checkpoint early or, if the newest is not yet known to match the peers' state, aborts
+// the one being written. It also stops serving peers from checkpoints that are kept only for them.
 public sealed partial class CheckpointFile
 {
-    private const int Copies = 3; // the newest checkpoint, the one being written, and the pages evicted since
-    private const int TableShare = 100; // a table has one leaf per 256 pages, plus a few inner nodes
+    // the file may hold this many copies of the state: the newest checkpoint, the one being written, and the pages evicted since
+    private const int Copies = 3;
+
+    // the page table is estimated at this fraction (1/n) of the pages; it has one leaf per 256 pages, plus a few inner nodes
+    private const int TableShare = 100;
     private const int MinTableSlots = 4;
     private const int SlackExtents = 8;
     private const long MaxReserveSlots = (256 << 20) / PageStore.PageSize;
@@ -23,8 +26,9 @@ public sealed partial class CheckpointFile
     private volatile bool _readFromOlder;
 
     /// <summary>
-    /// The maximum number of slots in the file, excluding slack. It is three times the largest of the retained checkpoints, the
-    /// checkpoint being written or fetched (including leftovers from an earlier process), and the open state.
+    /// The file's size limit in 4 KiB slots, which it may exceed by a few growth steps. It is three times the size of the largest
+    /// of these: a retained checkpoint, the checkpoint being written or fetched from a peer (even by an earlier process), and the
+    /// current state.
     /// </summary>
     internal long BoundSlots
     {
@@ -80,7 +84,8 @@ public sealed partial class CheckpointFile
         // Hysteresis keeps the flag from flapping with every checkpoint.
         long needed = _isLowOnSpace ? reserve + (reserve / 8) : reserve;
         _isLowOnSpace = Slots.FreeSlots + (_disk.FreeBytes(DirectoryOf(_path)) / PageStore.PageSize / Options.Shards) < needed;
-        // If the file cannot grow, check again after another extent has been used.
+        // Request maintenance again only after another extent (one growth step of the file) has been used, so that a file that
+        // cannot grow is not checked constantly.
         _growsBelow = _isLowOnSpace ? 0 : Math.Min(reserve, Slots.FreeSlots - ExtentSlots);
         return !_isLowOnSpace;
     }
@@ -98,7 +103,7 @@ public sealed partial class CheckpointFile
         return leaves + (leaves / TableNode.FanOut) + 2;
     }
 
-    /// <summary>The number of free slots that the file keeps for the next checkpoint when it is truncated.</summary>
+    /// <summary>The number of free slots that truncation leaves in the file, as space for the next checkpoint.</summary>
     internal long SlotsKeptFree => ReserveSlots + LowSlots;
 
     /// <summary>
@@ -132,9 +137,10 @@ public sealed partial class CheckpointFile
     private static long WithTable(long pages) => pages == 0 ? 0 : pages + (pages / TableShare) + MinTableSlots;
 
     /// <summary>
-    /// Reclaims space. It first releases the leftovers of a transfer, which can be fetched again, and checkpoints that only
-    /// readers retain. During a write, it then drops the older retained checkpoint or signals the writer to abort. Returns false
-    /// if nothing can be reclaimed yet. Any thread may call this, but no lock may be held.
+    /// Reclaims space in the file. It first releases pages left by an interrupted transfer from a peer, which can be fetched
+    /// again, and checkpoints that are kept only because they are being read. While a checkpoint is being written, it then drops
+    /// the older retained checkpoint or signals the writer to abort. Returns false if nothing can be reclaimed yet. Any thread
+    /// may call this, but no lock may be held.
     /// </summary>
     internal bool TryReclaimSpace()
     {
@@ -191,7 +197,8 @@ public sealed partial class CheckpointFile
         if (revoked.Count == 0)
             return false;
 
-        // A reader's slots stay protected until it is revoked, because it reads and repairs them.
+        // Revoke the readers before freeing their checkpoints' slots, because until then a reader may still read those slots or
+        // write repairs to them.
         foreach (CheckpointReader reader in revoked)
             reader.Revoke();
         lock (_lock)

@@ -21,7 +21,9 @@ public sealed partial class CheckpointFile : IDisposable
     private readonly List<CheckpointCorruption> _corruptions = [];
     private CheckpointState? _newest;
     private CheckpointState? _older;
-    private TableNode? _newestTable; // the older checkpoint's table is read again on demand
+
+    // only the newest checkpoint's page table is kept in memory; the older one's is read from disk when needed
+    private TableNode? _newestTable;
     private long _lastSequence;
     private int _stores;
     private bool _writing;
@@ -193,8 +195,8 @@ public sealed partial class CheckpointFile : IDisposable
     private int LowSlots => 2 * Options.ExtentBytes / PageStore.PageSize;
 
     /// <summary>
-    /// Starts to write a checkpoint. The frozen pages must come from a store that was loaded from or committed this file's newest
-    /// checkpoint, or from one that has never been checkpointed.
+    /// Starts to write a checkpoint from a snapshot of changed pages. The changes must be relative to this file's newest
+    /// checkpoint, unless the page store has never been checkpointed and the snapshot therefore contains all pages.
     /// </summary>
     public CheckpointWriter BeginWrite(FrozenPages frozen)
     {
@@ -245,7 +247,8 @@ public sealed partial class CheckpointFile : IDisposable
         lock (_lock)
             Invariant.That(!_disposed && !_writing, "the file is truncated only between checkpoints");
         ReleaseReplaced();
-        // After a mass deletion, peers' readers must not keep the large old checkpoint's slots in use for long.
+        // After a mass deletion the file is too large for the new state. Reclaim space now, so that a peer that is still reading
+        // the large old checkpoint does not delay the truncation for long.
         while (Slots.Slots > SoftBoundSlots && TryReclaimSpace()) { }
 
         // If pages are evicted continuously, released space would soon be allocated again.

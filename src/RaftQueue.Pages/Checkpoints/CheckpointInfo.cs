@@ -19,7 +19,10 @@ public sealed record CheckpointInfo
     /// <summary>The timestamp of the last applied entry in Unix milliseconds.</summary>
     public long TimestampMs { get; init; }
 
-    /// <summary>The running hash over entries and results at <see cref="Index"/>.</summary>
+    /// <summary>
+    /// The running hash over all log entries and their results up to <see cref="Index"/>. Nodes compare it to detect diverged
+    /// state.
+    /// </summary>
     public ulong StateHash { get; init; }
 
     /// <summary>

@@ -12,8 +12,9 @@ public sealed partial class CheckpointInstaller
     private long _pagesInTable;
 
     /// <summary>
-    /// Writes a bounded part of the table and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready, Corrupt
-    /// or DiskFull. Requires <see cref="HasAll"/>. A failed fsync throws, and the process must stop.
+    /// Writes a bounded part of the fetched checkpoint's page table and returns true while more remains. Afterwards
+    /// <see cref="Outcome"/> is Ready, Corrupt or DiskFull. All pages must have been fetched (see <see cref="HasAll"/>). A failed
+    /// fsync throws, and the process must stop.
     /// </summary>
     public bool AssembleNext()
     {
@@ -198,7 +199,10 @@ public sealed partial class CheckpointInstaller
         return leaf;
     }
 
-    /// <summary>Reuses a local node and its whole subtree in place.</summary>
+    /// <summary>
+    /// Reuses a local page table node, with all nodes and pages below it, in the checkpoint being installed, without copying
+    /// them.
+    /// </summary>
     private IEnumerable<bool> Keep(TableEntry entry, TableNode node)
     {
         Use(entry.Slot);

@@ -69,8 +69,9 @@ public sealed partial class CheckpointInstaller : IDisposable
         && _wantedNodes.Count + _requestedNodes.Count + _wanted.Count + _requested.Count == 0;
 
     /// <summary>
-    /// Verifies a bounded number of local pages, if that was requested, so that no corrupt page is reused. It then scans the
-    /// leftovers of an earlier transfer. Returns true while more remains. Must be called before <see cref="SetTarget"/>.
+    /// Verifies a bounded number of local pages, if that was requested, so that no corrupt page is reused. It then scans the file
+    /// for reusable pages that an interrupted transfer had already fetched. Returns true while more remains. Must be called
+    /// before <see cref="SetTarget"/>.
     /// </summary>
     public bool VerifyNext()
     {

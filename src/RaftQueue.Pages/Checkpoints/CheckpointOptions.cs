@@ -18,8 +18,8 @@ public sealed record CheckpointOptions
     public int SliceBytes { get; init; } = 256 << 10;
 
     /// <summary>
-    /// The disk space to leave for the log, in addition to one checkpoint's worth. With less free space, the file grows only if
-    /// it has no free slot, and not merely to get contiguous runs.
+    /// The disk space to leave for the log, in addition to one checkpoint's worth. With less free disk space, the checkpoint file
+    /// grows only when it is full, and not merely so that pages can be written contiguously.
     /// </summary>
     public long LogReserveBytes { get; init; } = 128 << 20;
 

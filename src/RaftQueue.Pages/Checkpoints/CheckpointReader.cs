@@ -94,8 +94,8 @@ public sealed class CheckpointReader : IDisposable
     }
 
     /// <summary>
-    /// Makes the writes of <see cref="TryRepair"/> durable. If the reader was revoked in between, the slots' new owner syncs them
-    /// too. A failure throws, and the process must stop.
+    /// Makes the writes of <see cref="TryRepair"/> durable. This syncs the whole file, so it is safe even if the checkpoint's
+    /// space has been reused in the meantime. A failure throws, and the process must stop.
     /// </summary>
     public void SyncRepairs() => _file.Slots.SyncFile();
 

@@ -1,13 +1,14 @@
 namespace RaftQueue.Pages;
 
 // Compaction. After a mass deletion the file is much larger than the state, and the remaining pages are scattered across it. Each
-// checkpoint then also moves pages from high slots to free low slots, whether they changed or not, so that the file can be
-// truncated. The low slots become free at the latest when both retained checkpoints hold the smaller state, and less than half of
-// the freed amount is moved. The same applies if the disk is nearly full and the file had grown to allow contiguous writes.
+// checkpoint then also moves pages, whether they changed or not, from the end of the file to free slots near its start, so that
+// the file can be truncated. Those slots become free at the latest when both retained checkpoints hold the smaller state, and the
+// data moved is less than half of the space freed. Compaction also runs if the disk is nearly full and the file had grown to
+// allow contiguous writes.
 public sealed partial class CheckpointWriter
 {
     private Queue<uint>? _leavesToMove;
-    private uint _highSlots; // data in this slot or above should be moved
+    private uint _highSlots; // the slot at which the file is to be truncated; data at or above it should be moved
     private bool _isMoveFinished;
 
     /// <summary>
@@ -18,8 +19,8 @@ public sealed partial class CheckpointWriter
         _leavesToMove ??= PlanMoves();
         if (_isMoveFinished || !_leavesToMove.TryDequeue(out uint firstPage))
             return false;
-        // A moved page takes two slots until the earlier checkpoints are dropped, so moves must not use the space reserved for
-        // changes.
+        // A moved page occupies both its old and its new slot until the earlier checkpoints are dropped, so stop before moves use
+        // the space reserved for changed pages.
         if (_file.Slots.FreeSlots <= _file.SlotsKeptFree)
             return false;
         return TryMove(firstPage);
@@ -56,8 +57,8 @@ public sealed partial class CheckpointWriter
     }
 
     /// <summary>
-    /// Moves a leaf's pages out of high slots. The leaf and its ancestors move by being rewritten. Returns false if there is no
-    /// space.
+    /// Moves the pages of one page table leaf out of the part of the file that is to be truncated. The leaf and its ancestors
+    /// move by being rewritten. Returns false if there is no space.
     /// </summary>
     private bool TryMove(uint firstPage)
     {
@@ -75,7 +76,7 @@ public sealed partial class CheckpointWriter
             if (slot >= _highSlots)
             {
                 _out.DiscardLast();
-                _isMoveFinished = true; // no low slots are left
+                _isMoveFinished = true; // no free slot is left below the point at which the file is to be truncated
                 return true;
             }
 

@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Writes the changes of a freeze: first the pages, then the table nodes above them. Each goes to a slot that no retained
-/// checkpoint or reader uses, and unchanged subtrees stay in place. The writer runs on the checkpoint loop, concurrently with the
-/// apply loop. Disposing an unfinished writer aborts it.
+/// Writes a checkpoint from a snapshot of changed pages: first the pages, then the page table nodes above them. Each goes to a 4
+/// KiB slot of the file that no retained checkpoint or reader uses, and unchanged subtrees stay in place. The writer runs on the
+/// checkpoint loop, concurrently with the apply loop. Disposing an unfinished writer aborts it.
 /// </summary>
 public sealed partial class CheckpointWriter : IDisposable
 {
@@ -17,9 +17,11 @@ public sealed partial class CheckpointWriter : IDisposable
     private readonly SlotMap _map;
     private readonly List<(uint Page, TableEntry Place)> _written = []; // the pages written during the current RunOnce call
 
-    // the path of nodes being modified, by level
+    // the page table nodes being modified, one per level, on the path to the current page
     private readonly TableNode?[] _open = new TableNode?[TableNode.RootLevel + 1];
-    private readonly int[] _openIndex = new int[TableNode.RootLevel + 1]; // each open node's index in its parent
+
+    // for each page table node in _open, its index in its parent
+    private readonly int[] _openIndex = new int[TableNode.RootLevel + 1];
     private TableEntry _rootEntry;
     private TableNode? _root;
     private uint _next; // all pages below this number are done
@@ -48,8 +50,8 @@ public sealed partial class CheckpointWriter : IDisposable
     public long BlocksWritten => _out.BlocksPut;
 
     /// <summary>
-    /// Writes one bounded slice and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready or DiskFull. A
-    /// failed fsync throws, and the process must stop.
+    /// Writes a bounded part of the checkpoint and returns true while more remains. Afterwards <see cref="Outcome"/> is Ready or
+    /// DiskFull. A failed fsync throws, and the process must stop.
     /// </summary>
     public bool RunOnce()
     {
@@ -91,7 +93,7 @@ public sealed partial class CheckpointWriter : IDisposable
         Outcome = CheckpointOutcome.Committed;
     }
 
-    /// <summary>Aborts the checkpoint. The next freeze includes its changes again.</summary>
+    /// <summary>Aborts the checkpoint. The next checkpoint includes its changes again.</summary>
     public void Abort() => End(CheckpointOutcome.Aborted);
 
     public void Dispose()

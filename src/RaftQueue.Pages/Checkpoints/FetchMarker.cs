@@ -94,7 +94,10 @@ internal sealed class FetchMarker(IDisk disk, string path)
         }
     }
 
-    /// <summary>Deletes the marker. If a power loss brings it back, the only cost is one unnecessary scan of its slots.</summary>
+    /// <summary>
+    /// Deletes the marker file. The deletion need not be durable: if a power loss brings the file back, the only cost is one
+    /// unnecessary scan for fetched pages.
+    /// </summary>
     public void Delete()
     {
         lock (_gate)

@@ -16,9 +16,9 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     private SlotMap Map { get; } = new();
 
     /// <summary>
-    /// Reads the table, whose root is null if it is corrupt. <paramref name="twin"/> is the verified table of another checkpoint
-    /// in the same file, and <paramref name="twinEntry"/> is its root entry. Nodes that the twin has at the same position are
-    /// shared instead of read; in that case the callback must throw.
+    /// Reads a checkpoint's page table. The returned root is null if it is corrupt. <paramref name="twin"/> is the verified table
+    /// of the file's other checkpoint, and <paramref name="twinEntry"/> is its root entry. Nodes that are identical in both
+    /// tables are shared instead of read again. If <paramref name="twin"/> is given, <c>onCorruption</c> must throw.
     /// </summary>
     public static (TableNode? Root, SlotMap Map) Read(
         IDiskFile file,

@@ -17,16 +17,23 @@ internal sealed unsafe class BufferPool : IDisposable
     private const int FramesPerChunkShift = 9;
     private const uint FrameInChunkMask = (1 << FramesPerChunkShift) - 1;
     private const int FramesPerChunk = 1 << FramesPerChunkShift;
-    private const int SmallChunks = 4; // these do not use huge pages, so that a small state uses little memory
+
+    // the first this many 2 MiB chunks do not use huge pages, so that a small state uses little memory
+    private const int SmallChunks = 4;
 
     private nint[] _chunks = [];
     private int _chunkCount;
     private readonly FrameChain _free = new();
-    private readonly FrameChain _surplus = new(); // free frames above the limit, reused only if no other frame is free
+
+    // free frames whose numbers exceed the pool's size limit; they are reused last, so that their memory can be returned to the
+    // OS
+    private readonly FrameChain _surplus = new();
     private ushort[] _surplusPerChunk = []; // the number of frames in _surplus from each chunk
     private uint _frameLimit = uint.MaxValue;
     private uint _decommitted; // frames above the limit whose memory was returned to the OS
-    private bool _freeMayHaveSurplus; // whether _free may contain frames above the limit
+
+    // whether _free may contain frames beyond the pool's size limit, which must be moved to _surplus
+    private bool _freeMayHaveSurplus;
     private uint _unused;
 
     ~BufferPool() => Release();
@@ -165,7 +172,8 @@ internal sealed unsafe class BufferPool : IDisposable
     }
 
     /// <summary>
-    /// Returns how many frames of a chunk have ever been used. The rest of the last chunk is used only when no frame is free.
+    /// Returns how many frames of a 2 MiB chunk have ever been handed out. Only the last chunk can have others, because new
+    /// frames are handed out only when no earlier one is free.
     /// </summary>
     private uint FramesIn(uint chunk) => Math.Min(FramesPerChunk, _unused - (chunk << FramesPerChunkShift));
 

@@ -45,8 +45,9 @@ internal sealed class PageFrames
     }
 
     /// <summary>
-    /// Drains whole blocks into <paramref name="into"/> until it holds <paramref name="atLeast"/> frames or that many pages have
-    /// been examined, overshooting by at most one block.
+    /// Removes pages from the map, one block of 256 page numbers at a time, and adds their frames to <paramref name="into"/>.
+    /// Stops once the list holds <paramref name="atLeast"/> frames or that many page numbers have been examined, overshooting by
+    /// at most one block.
     /// </summary>
     public void TakeSome(int atLeast, List<uint> into)
     {

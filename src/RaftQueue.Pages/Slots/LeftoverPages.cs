@@ -4,16 +4,19 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// Finds the pages that an interrupted transfer left in free slots, among other stale data. Nothing references them, so they are
-/// identified by their hashes. Readable data is not necessarily durable, because the last fsync may have failed, so each page is
-/// rewritten with the same bytes in the same slot, which is crash-safe. Not thread-safe.
+/// Finds the pages that an interrupted transfer of a peer's checkpoint left in the file's free slots, among other stale data, so
+/// that they need not be fetched again. Nothing references them, so they are identified by their hashes. Readable data is not
+/// necessarily durable, because the last fsync may have failed, so each page is rewritten with the same bytes in the same slot,
+/// which is crash-safe. Not thread-safe.
 /// </summary>
 /// <param name="file">The checkpoint file.</param>
-/// <param name="slots">Tracks the slots that are held for leftovers.</param>
+/// <param name="slots">The file's slot allocator, which protects these slots from reuse.</param>
 internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
 {
     private const int GroupSlots = 64;
-    private const int MaxPages = 4 << 20; // the index takes up to 35 bytes per page
+
+    // limits the memory for indexing the found pages by hash, which takes up to 35 bytes per page
+    private const int MaxPages = 4 << 20;
 
     private readonly byte[] _buffer = new byte[GroupSlots * PageStore.PageSize];
     private readonly Dictionary<ulong, TableEntry> _found = [];
@@ -63,8 +66,8 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
     }
 
     /// <summary>
-    /// Claims a page with this hash that an interrupted transfer left. Returns false if there is none or its slot has been
-    /// released in the meantime.
+    /// Takes a page with this hash, which an interrupted checkpoint transfer had already fetched, for use in the checkpoint being
+    /// installed. Returns false if there is none or its slot has been freed in the meantime.
     /// </summary>
     public bool TryTake(ulong hash, out TableEntry location)
     {
@@ -75,7 +78,9 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
         return slots.TryUseLeftover(location.Slot);
     }
 
-    /// <summary>Frees the slots of all pages that <see cref="TryTake"/> has not claimed.</summary>
+    /// <summary>
+    /// Frees the slots of all pages from an interrupted checkpoint transfer that were not reused through <see cref="TryTake"/>.
+    /// </summary>
     public void ReleaseRemaining()
     {
         _found.Clear();

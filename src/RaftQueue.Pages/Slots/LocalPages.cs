@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Pages;
 
 /// <summary>
-/// The local pages that can be reused when installing a peer's checkpoint: the local table without its corrupt parts. An entry
-/// whose subtree is not intact loses its slot, so it is never reused as a whole, but its child node still leads to the intact
-/// parts.
+/// The local pages that can be reused when installing a peer's checkpoint: the local page table without its corrupt parts. If a
+/// subtree contains corruption, its entry's file location is cleared, so the subtree is never reused as a whole, but its intact
+/// parts can still be reached and reused.
 /// </summary>
 /// <param name="file">The checkpoint file.</param>
 /// <param name="rootEntry">The table's root entry, or empty if the root was unreadable.</param>

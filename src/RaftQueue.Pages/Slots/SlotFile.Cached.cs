@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-// Manages the file's footprint in the OS page cache. If pages are evicted to runs of free slots, the file is up to three times as
-// large as the state. Without hints, the cache would retain stale free slots as long as live pages, and the state would no longer
-// fit in it.
+// Manages the checkpoint file's footprint in the OS page cache. To write evicted pages contiguously, the file grows to up to
+// three times the size of the state. Without hints, the cache would retain the stale content of free slots as long as live pages,
+// and the state would no longer fit in it.
 internal sealed partial class SlotFile
 {
     // the maximum number of free slot ranges dropped from the cache per call, which takes about 0.3 ms
@@ -17,8 +17,9 @@ internal sealed partial class SlotFile
     private uint _dropCursor; // the next word of _cached to examine in the current pass over the file
 
     /// <summary>
-    /// Advises the OS that some free slots will not be read before they are overwritten. If a slot is taken concurrently, it is
-    /// at worst written to disk slightly earlier. Returns true while this round has more to do. Runs on the checkpoint loop.
+    /// Advises the OS to drop some of the file's free slots from the page cache. If such a slot is reused concurrently, its new
+    /// content is at worst written to disk slightly earlier. Returns true until the current pass over the file is complete. Runs
+    /// on the checkpoint loop.
     /// </summary>
     public bool DropFreeSlotsFromCache()
     {

@@ -2,8 +2,8 @@ using System.Numerics;
 
 namespace RaftQueue.Pages;
 
-// Slots that hold leftover pages of an interrupted transfer. Nothing references them. They are held until another transfer has
-// scanned them, the next checkpoint is committed, or their space is needed.
+// Slots with pages that were fetched by an interrupted transfer of a peer's checkpoint. No checkpoint references them. They are
+// protected from reuse until another transfer has scanned them, the next checkpoint is committed, or their space is needed.
 internal sealed partial class SlotFile
 {
     private SlotMap _leftovers = new();
@@ -21,10 +21,10 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Holds the free slots in which an earlier process may have left pages of a transfer. Must be called before any slot is
-    /// taken.
+    /// Protects from reuse the free slots in which an earlier process may have left pages fetched from a peer's checkpoint. Must
+    /// be called before any slot is allocated.
     /// </summary>
-    /// <param name="groups">The numbers of the 64-slot groups that the transfer used, or null for all groups.</param>
+    /// <param name="groups">The numbers of the 64-slot groups to which pages were fetched, or null for all groups.</param>
     public void HoldFree(SlotMap? groups)
     {
         lock (_gate)
@@ -46,11 +46,12 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Assigns the held slots of the next group of 64 to the checkpoint in progress. Returns false if there are no more.
+    /// Finds the next group of 64 slots that may contain pages from an interrupted checkpoint transfer, and assigns the slots
+    /// with such pages to the checkpoint in progress, so that they can be scanned safely. Returns false if there are no more.
     /// </summary>
     /// <param name="next">The first slot to examine. It is advanced past the group.</param>
-    /// <param name="first">The first slot of the group, whether it is held or not.</param>
-    /// <param name="slots">A bitmap of the group's slots that were taken.</param>
+    /// <param name="first">The first slot of the group, whether it was assigned or not.</param>
+    /// <param name="slots">A bitmap of the group's slots that were assigned.</param>
     public bool TryTakeLeftovers(ref uint next, out uint first, out ulong slots)
     {
         lock (_gate)
@@ -67,8 +68,8 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Returns the slots that <see cref="TryTakeLeftovers"/> took to the leftovers of the interrupted transfer, so that they stay
-    /// protected from reuse.
+    /// Undoes <see cref="TryTakeLeftovers"/> after the slots have been scanned. They count as pages of an interrupted checkpoint
+    /// transfer again, and so stay protected from reuse.
     /// </summary>
     public void HoldAgain(uint first, ulong slots)
     {
@@ -95,7 +96,10 @@ internal sealed partial class SlotFile
         }
     }
 
-    /// <summary>Holds the slots of an interrupted transfer, so that the next transfer need not fetch their pages again.</summary>
+    /// <summary>
+    /// Protects from reuse the slots that an aborted transfer of a peer's checkpoint has filled, so that the next transfer need
+    /// not fetch those pages again.
+    /// </summary>
     public void HoldTaken()
     {
         int blocks;

@@ -1,8 +1,8 @@
 namespace RaftQueue.Pages;
 
-// Recomputes the free slots after an owner has released its slots. The sweep combines all slot maps one block at a time, so a
-// thread that takes or releases a slot concurrently, especially the apply loop, waits for at most one block. A slot counts as
-// used until its block has been swept, so it is never reused too early.
+// Recomputes the file's free slots after a checkpoint, reader or page store has released its slots. This sweep combines the
+// bitmaps of all slot users one block at a time, so a thread that takes or releases a slot concurrently, especially the apply
+// loop, waits for at most one block. A slot counts as used until its block has been swept, so it is never reused too early.
 internal sealed partial class SlotFile
 {
     private SlotMap[] _kept = []; // immutable maps of the checkpoints that are retained or being read
@@ -19,9 +19,10 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Ends the checkpoint in progress and releases its claim on slots. If it was committed, <paramref name="kept"/> includes its
-    /// slot map, and <paramref name="committed"/> identifies the store whose frozen slots now belong to that map. The caller must
-    /// then call <see cref="Sweep"/>.
+    /// Ends the checkpoint in progress, so that the slots allocated for it stay in use only if they are in
+    /// <paramref name="kept"/>, the slot maps of the retained checkpoints. If it was committed, <paramref name="kept"/> includes
+    /// its map, and <paramref name="committed"/> identifies the page store whose snapshot slots now belong to that map. The
+    /// caller must then call <see cref="Sweep"/>.
     /// </summary>
     public void EndCheckpoint(IEnumerable<SlotMap> kept, StoreSlots? committed)
     {

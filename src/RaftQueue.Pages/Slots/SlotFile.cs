@@ -9,7 +9,8 @@ namespace RaftQueue.Pages;
 /// </summary>
 internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, CheckpointOptions options)
 {
-    private const int TrimExtents = 2; // a smaller truncation is not worth a system call
+    // the file is truncated only if at least this many extents (growth steps) can be removed; less is not worth a system call
+    private const int TrimExtents = 2;
     public const int TrimStepExtents = 16;
 
     // the preferred number of adjacent slots to allocate, because they are written in one disk operation
@@ -30,7 +31,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     // slots from this one onward are avoided, because the file is to be truncated there
     private uint _runsBelow = uint.MaxValue;
 
-    // the longest run worth searching for: a full search found no longer one, and no space has been freed since
+    // the most adjacent free slots worth searching for: a search of the whole file found no more, and no space has been freed
+    // since
     private int _run = RunSlots;
     private volatile bool _evicts;
     private uint _slots = (uint)(file.Length / PageStore.PageSize);
@@ -58,7 +60,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         }
     }
 
-    /// <summary>The number of pages in the largest open store, as of its last freeze or eviction.</summary>
+    /// <summary>
+    /// The page count of the largest page store that uses this file, as of that store's last checkpoint snapshot or eviction.
+    /// </summary>
     public long LargestStore
     {
         get
@@ -205,8 +209,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Takes a run that starts at or after <paramref name="from"/> within the same segment. The run is extended with the
-    /// following free slots up to the maximum length, because each write costs a system call.
+    /// Allocates adjacent free slots that start at or after <paramref name="from"/>, within the same segment of
+    /// <c>SearchSlots</c> slots. Once the minimum length is found, it takes the following free slots too, up to the maximum
+    /// length, because each separate write costs a system call.
     /// </summary>
     private bool TryTakeRunIn(uint from, (int Min, int Max) length, StoreSlots? store, SlotUse use, out uint first, out int count)
     {
@@ -312,7 +317,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Protects checkpoints that are no longer retained until the currently open stores, which may still read them, are closed.
+    /// Keeps the slots of checkpoints that are no longer retained from being reused until the currently open page stores, which
+    /// may still read pages from them, are closed.
     /// </summary>
     public void HoldForStores(IReadOnlyList<SlotMap> checkpoints)
     {

@@ -6,7 +6,7 @@ internal enum SlotUse
     /// <summary>The slot belongs to the checkpoint being written.</summary>
     Checkpoint,
 
-    /// <summary>The slot holds a page that was evicted since the last freeze.</summary>
+    /// <summary>The slot holds a page that was evicted from memory after the last snapshot for a checkpoint was taken.</summary>
     Evicted,
 
     /// <summary>
@@ -14,6 +14,8 @@ internal enum SlotUse
     /// </summary>
     WriteBehind,
 
-    /// <summary>The slot holds a page of the frozen snapshot, and will become part of the checkpoint in progress.</summary>
+    /// <summary>
+    /// The slot holds a page of the snapshot that is being checkpointed, and will become part of that checkpoint.
+    /// </summary>
     Frozen,
 }

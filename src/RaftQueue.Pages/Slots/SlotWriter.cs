@@ -14,7 +14,7 @@ internal sealed class SlotWriter(SlotFile slots, int maxBlocks)
     private byte[] _buffer = []; // sized for the longest run of adjacent slots so far
     private uint _runStart;
     private int _runLength;
-    private int _filled; // the number of the run's slots that have a block in the buffer
+    private int _filled; // how many of the currently allocated adjacent slots have a block in the buffer
     private int _flushed; // the number of buffered blocks that have been written to the file
 
     /// <summary>The total number of blocks added.</summary>

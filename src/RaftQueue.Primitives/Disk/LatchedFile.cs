@@ -41,7 +41,8 @@ public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
 
     public void Allocate(long length)
     {
-        // Allocate also syncs. A full disk is the only failure that leaves earlier writes intact.
+        // Allocate also syncs the file, so its failure makes all later syncs fail too. The exception is a full disk, the only
+        // failure that leaves earlier writes intact.
         lock (_syncing)
         {
             ThrowIfFailed();

@@ -1,7 +1,8 @@
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Runs on the replica loop and detects whether the apply loop, which all shards share, has stalled in the middle of a slice.
+/// Detects whether the apply loop, which applies the committed entries of all shards, is busy but has stopped making progress.
+/// Runs on the replica loop.
 /// </summary>
 internal sealed class ApplyWatch(NodeShared node)
 {
@@ -16,9 +17,9 @@ internal sealed class ApplyWatch(NodeShared node)
     private long _sweptAt;
 
     /// <summary>
-    /// The time since which the apply loop has been in the same slice, of any shard, without advancing to another job, or 0 while
-    /// it is idle. A long slice that makes progress does not count: every node must apply the same entries, so stepping down
-    /// would only rotate the leadership.
+    /// The time since which the apply loop has been busy without making progress in any shard, or 0 while it is idle. A leader
+    /// that is stuck for too long steps down. Slow work that still advances from job to job does not count: every node must apply
+    /// the same entries, so stepping down would only rotate the leadership.
     /// </summary>
     public long StuckSinceMicroseconds { get; private set; }
 

@@ -84,8 +84,8 @@ internal sealed class ShardApply
     public StateHashResponder Hashes { get; }
 
     /// <summary>
-    /// If nonzero, the node lost its state and started empty, and this is the index at which its log ended. The state must not be
-    /// read until it has reached this index again. Set at startup.
+    /// The applied index that a node that lost its state must reach again before it may serve reads. It is set at startup to the
+    /// last index of the log, or to zero if the state was not lost.
     /// </summary>
     public LogIndex HeldUpTo { get; set; }
 
@@ -124,8 +124,8 @@ internal sealed class ShardApply
         });
 
     /// <summary>
-    /// Runs a read without waiting. If the shard lacks its state, the read reports this instead of returning a misleading result.
-    /// May be called from any thread.
+    /// Runs a read on the local state without confirming with the leader that the state is current. If this node has no usable
+    /// state yet, the read reports that instead of returning a misleading result. May be called from any thread.
     /// </summary>
     public void ReadNow(PendingRead read) =>
         _loop.Post(() =>
@@ -135,8 +135,8 @@ internal sealed class ShardApply
         });
 
     /// <summary>
-    /// Keeps the applied index below <paramref name="index"/> until the state at that index is installed. The callback runs on
-    /// the apply loop and receives false if the index has already been applied. Called on the checkpoint loop.
+    /// Stops applying entries before <paramref name="index"/> while a peer's checkpoint at that index is being installed. The
+    /// callback runs on the apply loop and receives false if the index has already been applied. Called on the checkpoint loop.
     /// </summary>
     public void HoldBelow(LogIndex index, Action<bool> callback) =>
         _loop.Post(() =>
@@ -211,7 +211,8 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// Serves the requests that wait for the state. Returns the time of the next run in monotonic microseconds.
+    /// Serves the waiting reads, lease requests, enqueues and state hash queries that can now proceed or have expired. Returns
+    /// when to call this method again, in monotonic microseconds.
     /// </summary>
     public long Serve(long nowMicroseconds)
     {
@@ -270,7 +271,10 @@ internal sealed class ShardApply
         Volatile.Write(ref _maintaining, 0);
     }
 
-    /// <summary>Abandons the reads that wait for the state, because the node is stopping or its state is in doubt.</summary>
+    /// <summary>
+    /// Ends the waiting reads without a result, because the node is stopping or its state may have diverged from that of the
+    /// other nodes.
+    /// </summary>
     public void Abandon()
     {
         _reads.Abandon();
@@ -316,8 +320,8 @@ internal sealed class ShardApply
                     ? CommandOutcome.Unknown(Shard)
                     : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result))
             );
-            // If the request was sent more than once, a duplicate may still wait at the leader. The Copies counter belongs to the
-            // replica loop, but a stale value only delays this cleanup.
+            // If the lease request was sent more than once, cancel the duplicate that may still wait at the leader. The replica
+            // loop writes the send count, `Copies`, but reading a stale value here only delays this cleanup.
             if (request.IsLease && request.Copies > 1)
                 Replica.Loop.Post(_ => Replica.Router.CancelAtLeader(request));
         }
@@ -331,23 +335,24 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// Revokes a grant that no request waits for, because the request was completed as unknown or was granted twice across a
-    /// leader change. Not used for grants from before this start of the node, which may be in use, or for requests with an
-    /// idempotency key, which can be repeated.
+    /// Revokes leases that no client will receive, because their request already ended with an unknown outcome or was granted
+    /// twice across a leader change. It is not called for leases requested before this node restarted, which may be in use, or
+    /// for requests with an idempotency key, whose retry can still receive them.
     /// </summary>
     private void RevokeGrants(ReadOnlyMemory<byte> grants) => Replica.Loop.Post(_ => Replica.Router.Revoke(grants.Span));
 
     /// <summary>
-    /// Returns whether a checkpoint entry is far behind what was already committed at startup. Taking that checkpoint would
-    /// prolong a slow start for little benefit, because a later checkpoint entry follows soon.
+    /// Returns whether a log entry that requests a checkpoint is far behind the commit index at startup, so that the checkpoint
+    /// should be skipped. Writing it would prolong a slow start for little benefit, because a later entry soon requests another.
     /// </summary>
     private bool IsOld(LogIndex position) => Volatile.Read(ref _committedAtStart) - position.Value > FarBehindEntries;
 
     private void BeginCheckpoint(LogEntry entry)
     {
         _checkpointIndex = entry.Index;
-        // The pages of an abandoned checkpoint may still be frozen. If this checkpoint is skipped, the counters are not reset,
-        // because a restart would have to replay the same entries.
+        // Skip an outdated checkpoint, or one that would overlap another that is still being written, installed or rolled back.
+        // The counters of log size and apply time since the last checkpoint then keep growing, because a restart would have to
+        // replay the same entries.
         if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard))
             return;
         _startedCheckpointIndex = entry.Index;
@@ -435,7 +440,8 @@ internal sealed class ShardApply
             StartedCheckpointIndex = _startedCheckpointIndex,
         };
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
-        // The replica loop sleeps until the last due time it saw, so wake it if that time changed or work is already due.
+        // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed or the
+        // leader already has work to do.
         if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages)
             Replica?.Loop.Handle?.Wake();
     }

@@ -28,8 +28,8 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         Head = 1,
 
         /// <summary>
-        /// Pages and table nodes of a shard, each preceded by its level and number. If several have the same level and number,
-        /// the last one wins.
+        /// A shard's state pages and the nodes of its page table, a tree of page hashes. Each is preceded by its level in the
+        /// tree (0 for a page) and its number. If several have the same level and number, the last one wins.
         /// </summary>
         Pages = 2,
 

@@ -5,14 +5,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Selects checkpoints of all shards that are consistent with each other. It pauses delivery in every shard, then requests a
-/// checkpoint in every shard, and resumes delivery in a shard as soon as this node has started to write that checkpoint.
+/// Selects one checkpoint per shard for a backup, such that the checkpoints agree on the messages between shards. It pauses
+/// message delivery in every shard, then requests a checkpoint in every shard, and resumes delivery in a shard as soon as this
+/// node has started to write that checkpoint.
 /// </summary>
 /// <remarks>
-/// A cut is accepted only if no checkpoint contains an exchange after its shard's pause. Every receipt and every confirmation in
-/// the cut was then committed before any checkpoint was requested, and so was its cause in the other shard: a received message
-/// was sent, and a confirmed message was received. Consistency depends on this check alone. The pause only makes the check likely
-/// to pass, so it can expire by itself if this node dies.
+/// The checkpoints are accepted only if no shard recorded the receipt of a message or the confirmation of a delivery between its
+/// pause and its checkpoint. Every receipt and confirmation that they contain was then committed before any checkpoint was
+/// requested, and so was its cause in the other shard: a received message was sent, and a confirmed message was received.
+/// Consistency depends on this check alone. The pause only makes the check likely to pass, so it can expire by itself if this
+/// node dies.
 /// </remarks>
 internal sealed class BackupCutter(NodeParts parts)
 {

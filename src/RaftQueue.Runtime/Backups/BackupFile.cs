@@ -72,8 +72,8 @@ public sealed class BackupFile : IDisposable
         _shards[shard.Value].Nodes.GetValueOrDefault((level, number), []);
 
     /// <summary>
-    /// Reads a shard's pages again and passes each with the name it has in the checkpoint. If a page number occurs several times,
-    /// only the last occurrence matches that name.
+    /// Reads a shard's pages from the backup and passes each to the handler, with its number and the hash that the checkpoint's
+    /// page table expects. If the backup holds several versions of a page, only the last one matches that hash.
     /// </summary>
     internal void ReadPages(ShardId shard, PageHandler handler)
     {

@@ -7,8 +7,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Writes the checkpoints of a <see cref="BackupCut"/>. If they are discarded before all pages are written, the backup continues
-/// with a newer cut and appends only the pages that differ.
+/// Writes a backup from a <see cref="BackupCut"/>, a consistent set of one checkpoint per shard. If the node discards these
+/// checkpoints before all pages are written, the backup continues with a newer set and appends only the pages that differ.
 /// </summary>
 internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output)
 {

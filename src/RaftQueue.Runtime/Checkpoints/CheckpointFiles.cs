@@ -18,7 +18,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
 
     private readonly Lock _gate = new();
 
-    // guards the marker files; taken rarely, also by the thread that stops the process
+    // guards the files that mark a state as corrupt or diverged; taken rarely, also by the thread that stops the process
     private readonly Lock _marking = new();
     private readonly HashSet<(ShardId Shard, StateMark Mark)> _found = []; // problems found since the process started
     private readonly HashSet<(ShardId Shard, StateMark Mark)> _marked = []; // the subset of _found that has a marker file
@@ -161,9 +161,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Prepares a shard's file before anything is loaded. <paramref name="agreed"/> is the index of the checkpoint from which the
-    /// log continues. If a <see cref="ReplayMarker"/> requests that a doubtful state be rebuilt from the log, this rolls back to
-    /// that checkpoint, or to a later one that the marker names, and returns true.
+    /// Prepares a shard's checkpoint file at startup. <paramref name="agreed"/> is the index of the checkpoint from which the log
+    /// continues. If a <see cref="ReplayMarker"/> indicates that the state may have diverged, this method rolls back to that
+    /// checkpoint, or to a later one that the marker names, and returns true. The state is then rebuilt by replaying the log.
     /// </summary>
     public bool Begin(ShardId shard, LogIndex agreed)
     {
@@ -180,8 +180,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Returns whether this node has already rebuilt a doubtful state by replaying the log, and no majority has agreed on a
-    /// checkpoint since. Another replay would not help then.
+    /// Returns whether this node has already rebuilt a possibly diverged state by replaying the log, and no majority has agreed
+    /// on a checkpoint's hash since. Another replay would not help then.
     /// </summary>
     public bool HasReplayed(ShardId shard)
     {
@@ -216,7 +216,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
-    /// <summary>Returns whether a checkpoint is one of the two that the file retains even without an open reader.</summary>
+    /// <summary>
+    /// Returns whether the checkpoint at this index is the shard's newest one or its older fallback. The file keeps these two,
+    /// whereas any other checkpoint lasts only while a reader has it open.
+    /// </summary>
     public bool Retains(ShardId shard, LogIndex index)
     {
         lock (_gate)
@@ -224,8 +227,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Sets whether a shard's state is in doubt or has not been compared since startup. Such a state is not served to peers,
-    /// because a peer that copied it would no longer be an independent witness of the correct state.
+    /// Sets whether a shard's state may differ from the majority's, or has not been compared with it since startup. Such a state
+    /// is not served to peers, because a peer that copied it would report the same hash and could help a wrong state to win the
+    /// comparison.
     /// </summary>
     public void SetInDoubt(ShardId shard, bool inDoubt)
     {
@@ -243,14 +247,17 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             return _inDoubt[shard.Value];
     }
 
-    /// <summary>Opens a shard's newest checkpoint for a peer. Returns null if there is none or the state is in doubt.</summary>
+    /// <summary>
+    /// Opens a shard's newest checkpoint for a peer. Returns null if there is none, or if the state may differ from the
+    /// majority's.
+    /// </summary>
     public CheckpointReader? OpenReader(ShardId shard)
     {
         lock (_gate)
             return _inDoubt[shard.Value] ? null : _files[shard.Value]?.OpenReader();
     }
 
-    /// <summary>Opens a shard's newest checkpoint for local use, even if the state is in doubt.</summary>
+    /// <summary>Opens a shard's newest checkpoint for local use, even if the state may differ from the majority's.</summary>
     public CheckpointReader? OpenOwnReader(ShardId shard)
     {
         lock (_gate)

@@ -6,9 +6,10 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// The file DIR/shard-N/names, which duplicates the metadata and membership of the two newest checkpoints. If the checkpoint file
-/// is missing or unreadable, this lets the node keep a log that continues from one of them. Otherwise entries acknowledged only
-/// by this node and another affected node would be lost. The file has two 4 KiB slots that are written alternately. Each holds a
-/// CRC-32C of the rest of the slot, a length and a <see cref="CheckpointInfoCodec"/> record.
+/// is missing or unreadable, this lets the node keep a log that continues from one of them. Otherwise the node would discard its
+/// log, and a committed entry could be lost if the same happened on the other nodes that store it. The file has two 4 KiB slots
+/// that are written alternately. Each holds a CRC-32C of the rest of the slot, a length and a <see cref="CheckpointInfoCodec"/>
+/// record.
 /// </summary>
 internal static class CheckpointManifest
 {

@@ -93,9 +93,9 @@ internal sealed class CheckpointRoots
             );
 
     /// <summary>
-    /// Returns whether voters reported a checkpoint that this node skipped, and no majority agrees on that checkpoint or a later
-    /// one. A node that took it may be in doubt because of a hash that another node reported before restarting, and only a new
-    /// checkpoint can resolve that.
+    /// Returns whether voters reported a checkpoint that this node skipped, and no majority agrees on the hash of that checkpoint
+    /// or a later one. A node that wrote it may have stopped serving requests because of a conflicting hash that another node
+    /// reported before restarting, and only a new checkpoint can resolve that.
     /// </summary>
     public bool IsUndecidedElsewhere(IReadOnlyList<MemberInfo> voters)
     {

@@ -62,8 +62,8 @@ public static class DirectoryCheck
         }
         else if (newest > log.LastIndex)
         {
-            // This is normal right after a checkpoint was fetched from a peer. Other causes cannot be detected from this disk
-            // alone.
+            // The log normally ends before the newest checkpoint right after that checkpoint was fetched from a peer, so this is
+            // only a note. Other causes cannot be detected from this disk alone.
             notes.Add($"shard {log.Shard}: the log ends at {log.LastIndex}, before the newest checkpoint");
         }
     }

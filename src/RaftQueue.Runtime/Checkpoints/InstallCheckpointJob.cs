@@ -71,7 +71,8 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
         files.Repaired(apply.Shard);
         (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(file, files.StoreOptions(apply.Shard));
         node.Log.Info($"shard {apply.Shard}: checkpoint at index {loaded.Index} installed, {file.Pages} pages");
-        // The shard stays claimed, so that no other checkpoint starts, until the apply loop has switched to the new state.
+        // Keep the shard's checkpoint file locked, so that no other checkpoint starts until the apply loop has switched to the
+        // new state.
         apply.Replica.Loop.Post(now => apply.Replica.Install(loaded, state, now));
         transfer.End(releasesClaim: false);
     }

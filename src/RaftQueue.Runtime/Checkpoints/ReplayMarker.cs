@@ -4,9 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// An empty file next to a shard's checkpoint, which indicates that the state was in doubt. The next start replays the log from
-/// the majority-agreed checkpoint whose index is in the file name. The file remains until a majority agrees on a later
-/// checkpoint, so that the replay is attempted only once.
+/// An empty file next to a shard's checkpoint, which indicates that the state differed from another node's and no majority could
+/// decide which was correct. The next start replays the log from the majority-agreed checkpoint whose index is in the file name.
+/// The file remains until a majority agrees on a later checkpoint, so that the replay is attempted only once.
 /// </summary>
 internal static class ReplayMarker
 {

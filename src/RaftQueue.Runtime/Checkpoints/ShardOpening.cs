@@ -28,7 +28,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     public MembershipRecord? Bootstrap { get; private set; }
 
     /// <summary>
-    /// The last log index if the shard's checkpoints are unusable and its state therefore starts empty; otherwise zero.
+    /// If the shard's checkpoints are unusable and its state starts empty, the last index of its log, which must be applied again
+    /// before the state may be read. Otherwise zero.
     /// </summary>
     public LogIndex HeldUpTo { get; private set; }
 
@@ -165,8 +166,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
     /// <summary>
     /// Returns the metadata of the corrupt or missing checkpoint from which the log continues, which is all that Raft needs to
-    /// keep the log. Otherwise entries acknowledged only by this node and another corrupt node would be lost. Returns null if no
-    /// checkpoint matches, or if the complete log is available for replay.
+    /// keep the log. Discarding the log could lose a committed entry if the other nodes that store it did the same. Returns null
+    /// if no checkpoint matches, or if the complete log is available for replay.
     /// </summary>
     private CheckpointInfo? KeepLog(IStoredLog log)
     {
@@ -191,7 +192,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         MembershipRecord.TryDecode(info.Membership, out MembershipRecord? membership) ? membership : null;
 
     /// <summary>
-    /// Returns the index of the oldest local state from which the log continues. The log is truncated only up to a state that a
+    /// Returns the index of the oldest local checkpoint from which the log can be replayed, or zero if replay would start from
+    /// the empty state. That state is known to be correct, because the log is truncated only up to a checkpoint whose hash a
     /// majority agreed on.
     /// </summary>
     private LogIndex LogBaseIndex(CheckpointFile file)

@@ -82,8 +82,9 @@ internal sealed class WriteCheckpointJob(
     }
 
     /// <summary>
-    /// Throttles the writer by pausing three times as long as the slice took, which leaves a slow disk to other users, above all
-    /// the log's fsync. There is no pause while the log is idle or is waiting for this checkpoint to release its segments.
+    /// Returns when to write the next part of the checkpoint. The writer pauses three times as long as the last part took, so
+    /// that it does not delay other disk I/O, above all the log's fsync. There is no pause while the log is idle, or while many
+    /// log segments cannot be recycled until this checkpoint completes.
     /// </summary>
     private long NextSliceTime(long beganMicroseconds)
     {
@@ -118,7 +119,7 @@ internal sealed class WriteCheckpointJob(
         ulong root = _writer!.RootHash;
         replicas.Post(_ => replicas.Hashes.OnCheckpointWritten(replicas.Shard(shard), frozen.Info.Index, root));
         if (file.Older is not { IsRestored: false } older)
-            return; // no log precedes a restored checkpoint
+            return; // no log to truncate: there is no older checkpoint, or it was restored from a backup
         bool decoded = MembershipRecord.TryDecode(older.Membership, out MembershipRecord? membership);
         Invariant.That(decoded, "a checkpoint holds the membership of its index");
         replicas.Post(_ =>

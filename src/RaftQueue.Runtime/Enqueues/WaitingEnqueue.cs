@@ -19,7 +19,9 @@ internal sealed class WaitingEnqueue(
     /// <summary>The queue name in UTF-8.</summary>
     public byte[] Queue => queue;
 
-    /// <summary>The number of new jobs. A job whose unique key is already held needs no capacity.</summary>
+    /// <summary>
+    /// The number of queue slots that the enqueue needs. A job that duplicates an existing job's unique key needs none.
+    /// </summary>
     public int Jobs { get; private set; }
 
     public override void Execute(ShardApply apply)

@@ -13,7 +13,8 @@ internal sealed class EmptyLeaseConfirmation(ShardApply shard, LeaseWaiter waite
 }
 
 /// <summary>
-/// Delivers the leader's empty lease response once this node has applied the index at which the leader produced it.
+/// Completes a lease request for which the leader found no jobs. It waits until this node has applied the index at which the
+/// leader checked, so that jobs granted to the request in an earlier entry take precedence.
 /// </summary>
 internal sealed class EmptyLeaseResponse(NodeShared node, PendingRequest request, LogIndex index)
     : PendingRead(request.Shard, request.ArrivedMicroseconds)

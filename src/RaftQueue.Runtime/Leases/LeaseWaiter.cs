@@ -61,8 +61,8 @@ internal sealed class LeaseWaiter
     public bool IsDue { get; set; }
 
     /// <summary>
-    /// The time until which an expired request keeps waiting for another shard to lend the limit permits that its jobs need, or
-    /// null if it has not waited for permits yet.
+    /// The time until which an expired request keeps waiting for another shard to provide the permits that its jobs need under a
+    /// shared rate or concurrency limit. Null if the request has not waited for permits yet.
     /// </summary>
     public long? PermitDeadlineMicroseconds { get; set; }
 

@@ -22,7 +22,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private const long PermitCheckMicroseconds = 2_000;
     private const long MaxPermitWaitMicroseconds = 1_000_000;
 
-    /// <summary>A lease command longer than this is considered to list many queues.</summary>
+    /// <summary>
+    /// A lease request whose command exceeds this many bytes counts as listing many queues. Such requests are accepted only while
+    /// a quarter of the memory for waiting requests remains free.
+    /// </summary>
     private const int ManyQueuesBytes = 1024;
 
     /// <summary>
@@ -39,7 +42,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
 
-    // queues that may have a job for which limit permits must be reserved, because it needs several
+    // queues that may have a job that needs several rate or concurrency limit permits, which must be reserved for it
     private readonly HashSet<WaitingQueue> _reserving = [];
     private long _reservationsCheckedAt;
     private Term _term;
@@ -147,8 +150,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Processes an applied entry. Requests that were granted jobs are finished, the others keep their positions, and queues with
-    /// new jobs are woken.
+    /// Updates the waiting lease requests after an entry was applied. Requests that were granted jobs are removed, the others
+    /// keep their place in line, and queues with new jobs are scheduled for another check.
     /// </summary>
     public void Applied(ApplyOutput output)
     {
@@ -171,9 +174,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Handles a checkpoint that replaced unapplied entries, which can happen even on a leader whose apply loop is far behind. It
-    /// is unknown which queues those entries woke and how their lease commands ended, so everything is retried. A node that is
-    /// granted jobs twice revokes one grant.
+    /// Rechecks all waiting lease requests after a peer's checkpoint replaced unapplied entries, which can happen even on a
+    /// leader whose apply loop is far behind. It is unknown which queues received jobs in those entries and how their lease
+    /// commands ended. If a request is granted jobs twice as a result, the node that received it revokes one of the grants.
     /// </summary>
     public void StateReplaced()
     {
@@ -372,8 +375,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Renews the reservation of limit permits for a queue's job that needs several. A reservation lasts only while the log shows
-    /// demand from a worker, so a waiting request is proposed even if no job is available for it.
+    /// Renews the reservation of rate or concurrency limit permits for a job in this queue that needs several. A reservation
+    /// lasts only while lease commands in the log show that a worker wants the job, so a waiting lease request is proposed even
+    /// if it cannot get a job yet.
     /// </summary>
     private void RenewReservation(WaitingQueue queue)
     {
@@ -414,9 +418,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Offers the jobs that applied commands did not lease to the next requests in arrival order. It stops at the first request
-    /// that finds nothing, so that an entry does not cost a scan of all requests. Requests for other queues are checked within 10
-    /// ms.
+    /// Offers the jobs that earlier lease commands left unleased to the waiting requests that accept jobs before their due time,
+    /// in arrival order. It stops at the first request that finds nothing, so that an entry does not cost a scan of all requests.
+    /// A periodic scan checks the remaining requests within 10 ms.
     /// </summary>
     private void WakePullingAhead()
     {
@@ -512,7 +516,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private bool CanLease(LeaseWaiter waiter, WaitingQueue queue, long taken)
     {
-        // The state's time is that of its last entry, so add the time since then to how far ahead the request accepts jobs.
+        // The state's clock advances only with entries, so add the time since the last entry to how early the request accepts
+        // jobs.
         long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, _clock!.NowMs - apply.Store.LastTimestampMs);
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
@@ -534,7 +539,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         if (waiter.Confirming)
             return;
-        // A command in flight decides the outcome. If it returns no jobs, the wait ends then.
+        // If the request's lease command is already proposed, its result decides the outcome. If it returns no jobs, the wait
+        // ends then.
         waiter.IsDue = waiter.InFlight;
         if (waiter.IsDue)
             return;
@@ -543,8 +549,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Extends the wait of an expired request if another shard is about to lend the limit permits that its jobs need. Returns
-    /// whether it did.
+    /// Extends the wait of an expired lease request if another shard is about to provide the permits that its jobs need under a
+    /// shared rate or concurrency limit. Returns whether the wait was extended.
     /// </summary>
     private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
     {

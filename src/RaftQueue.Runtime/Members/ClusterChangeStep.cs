@@ -7,8 +7,8 @@ namespace RaftQueue.Runtime;
 internal static class ClusterChangeStep
 {
     /// <summary>
-    /// The placeholder incarnation of a member that has never connected. When the member connects, it is treated like a wiped
-    /// node, and the leader replaces the placeholder with its real incarnation.
+    /// The placeholder incarnation (data directory id) of a member that has never connected. When the member connects, it is
+    /// treated like a node whose directory was wiped, and the leader replaces the placeholder with the real incarnation.
     /// </summary>
     public static Incarnation PlaceholderIncarnation => new(1);
 
@@ -25,7 +25,7 @@ internal static class ClusterChangeStep
         {
             ClusterChangeKind.Add => Add(raft, change, nowMicroseconds / 1000),
             ClusterChangeKind.Remove => Remove(shard, change.Node, nowMicroseconds / 1000),
-            _ => ClusterChangeResult.NoLeader, // a kind from a newer version
+            _ => ClusterChangeResult.NoLeader, // an unknown kind of change, sent by a node that runs a newer version
         };
     }
 

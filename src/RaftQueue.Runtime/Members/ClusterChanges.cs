@@ -124,7 +124,7 @@ internal sealed class ClusterChanges(NodeShared node)
 
     private void HandleResult(PendingChange pending, ClusterChangeResult result)
     {
-        // A leader has removed the node since the previous attempt.
+        // If a removal was in progress and the node is now reported as not a member, the removal has succeeded.
         if (
             result == ClusterChangeResult.NotAMember
             && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }

@@ -11,10 +11,15 @@ internal enum NodeMessageKind : byte
     /// </summary>
     Rejected = 2,
 
-    /// <summary>To the leader: a request to confirm its leadership. Payload: batch u64.</summary>
+    /// <summary>
+    /// To the leader: a request for a read index, for which the leader must confirm its leadership. Payload: the id u64 of the
+    /// batch of reads.
+    /// </summary>
     ReadIndex = 3,
 
-    /// <summary>From the leader: the response to a read index request. Payload: batch u64, granted u8, index i64.</summary>
+    /// <summary>
+    /// From the leader: the response to a read index request. Payload: the id u64 of the batch of reads, granted u8, index i64.
+    /// </summary>
     ReadIndexReply = 4,
 
     /// <summary>To the leader: a lease request. Payload: number u64, wait in ms i64, body.</summary>
@@ -36,8 +41,9 @@ internal enum NodeMessageKind : byte
     HashReply = 9,
 
     /// <summary>
-    /// To the leader: the sender does not know that the membership entry that lists it is committed. Payload: that entry's term
-    /// u64 and index i64, both zero if no entry lists the sender.
+    /// To the leader: identifies the membership entry that lists the sender, so that the leader can add the sender again if that
+    /// entry was lost. Sent until the sender knows that the entry is committed. Payload: the entry's term u64 and index i64, both
+    /// zero if no entry lists the sender.
     /// </summary>
     Named = 10,
 

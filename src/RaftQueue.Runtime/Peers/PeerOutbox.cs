@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// Collects the Raft messages of all shards during one loop iteration and packs them into one frame per peer. Messages without
-/// entries use the urgent lane. Owned by the replica loop.
+/// entries, such as heartbeats and votes, are sent with priority and overtake bulk data. Owned by the replica loop.
 /// </summary>
 internal sealed class PeerOutbox(NodeShared node)
 {

@@ -34,7 +34,7 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     }
 
     /// <summary>
-    /// Stops watching the job for a read whose client is no longer waiting, and completes the read as undecided.
+    /// Stops watching the job for a read whose client is no longer waiting, and completes the read without a result.
     /// </summary>
     public void Remove(PendingJobRead read)
     {

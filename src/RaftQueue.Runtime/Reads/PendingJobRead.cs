@@ -20,8 +20,8 @@ internal sealed class PendingJobRead(
     public long WaitUntilMicroseconds => waitUntilMicroseconds;
 
     /// <summary>
-    /// The job as it was when it finished, in case it is removed before this read is served. Null if the job has not finished or
-    /// too many jobs finished together.
+    /// A copy of the job as it was when it finished, in case it is removed before this read is served. Null if the job has not
+    /// finished, or if no copy was made because too many jobs finished together.
     /// </summary>
     public ReadOutcome? Finished { get; set; }
 
@@ -40,8 +40,8 @@ internal sealed class PendingJobRead(
     }
 
     /// <summary>
-    /// Abandons the read because its client is no longer waiting. It completes as undecided, either now or when it would have
-    /// run.
+    /// Abandons the read because its client is no longer waiting. The read completes without a result, either now or when it
+    /// would have run.
     /// </summary>
     public void CallerLeft(ShardApply apply)
     {

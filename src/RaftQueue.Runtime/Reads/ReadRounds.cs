@@ -156,7 +156,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         }
     }
 
-    /// <summary>Completes all reads as undecided because the node is stopping.</summary>
+    /// <summary>Completes all reads without a result because the node is stopping.</summary>
     public void Abandon()
     {
         LeaderChanged();

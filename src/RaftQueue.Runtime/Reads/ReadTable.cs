@@ -36,7 +36,7 @@ internal sealed class ReadTable(int maxReads)
             _reads.Remove(read);
     }
 
-    /// <summary>Completes the remaining reads as undecided after the node has stopped.</summary>
+    /// <summary>Completes the remaining reads without a result after the node has stopped.</summary>
     public void Abandon()
     {
         PendingRead[] open;

@@ -45,7 +45,7 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
         return _byIndex.TryPeek(out _, out long first) && first <= apply.Store.AppliedIndex.Value ? nowMicroseconds : _sweepAt;
     }
 
-    /// <summary>Completes all reads as undecided because the node is stopping.</summary>
+    /// <summary>Completes all reads without a result because the node is stopping.</summary>
     public void Abandon()
     {
         while (_byIndex.TryDequeue(out PendingRead? read, out _))

@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Fetches the pages that an installer needs from one peer after another, for as long as any of them makes progress. Every page
-/// is verified against the hash in its name, and a peer that sends anything else is abandoned.
+/// Fetches the missing pages of a checkpoint from one peer after another, for as long as any of them makes progress. Every page
+/// is verified against its expected hash, and a peer that sends anything else is abandoned.
 /// </summary>
 internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTransfer transfer, CheckpointInstaller installer)
 {

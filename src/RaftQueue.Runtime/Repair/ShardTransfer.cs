@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Transfers one shard's state from its peers. It claims the shard's checkpoint file, verifies the local pages if they may be
+/// Transfers one shard's state from its peers. It locks the shard's checkpoint file, verifies the local pages if they may be
 /// corrupt, fetches the differing pages from one peer after another, and installs the result. Fetched pages are kept if a
-/// connection breaks, if a peer moves to a newer checkpoint, and while no peer can continue. Control alternates between the
-/// checkpoint loop and the network; the replica loop specifies what is needed.
+/// connection breaks, if a peer moves to a newer checkpoint, and while no peer can continue. Its steps run alternately on the
+/// checkpoint loop and on network threads; the replica loop sets the minimum checkpoint index and the peers to try.
 /// </summary>
 internal sealed class ShardTransfer(
     NodeShared node,
@@ -59,7 +59,8 @@ internal sealed class ShardTransfer(
     public Exception? Failure { get; private set; }
 
     /// <summary>
-    /// The installer that receives the fetched pages, or null until the shard's checkpoint file has been claimed.
+    /// The installer that receives the fetched pages, or null until this transfer has exclusive use of the shard's checkpoint
+    /// file.
     /// </summary>
     public CheckpointInstaller? Installer { get; private set; }
 
@@ -101,9 +102,9 @@ internal sealed class ShardTransfer(
     }
 
     /// <summary>
-    /// Claims the shard's checkpoint file until <see cref="End"/>, verifies the local pages if any may be corrupt and the pages
-    /// of an earlier transfer, and then fetches until the checkpoint is complete or no peer has more. Runs on the checkpoint
-    /// loop.
+    /// Takes exclusive use of the shard's checkpoint file until <see cref="End"/>. It verifies the pages left by an earlier
+    /// transfer, and the local pages if any may be corrupt, and then fetches until the checkpoint is complete or no peer has
+    /// more. Runs on the checkpoint loop.
     /// </summary>
     public long RunSlice(long nowMicroseconds)
     {
@@ -115,7 +116,8 @@ internal sealed class ShardTransfer(
 
         if (Installer is null && !checkpoints.TryBegin(Shard))
         {
-            // The file is claimed by a local checkpoint that is queued after this job, or by an installation, so retry shortly.
+            // The checkpoint file is locked by a local checkpoint that is queued after this job, or by the installation of a
+            // peer's checkpoint, so retry shortly.
             checkpoints.PostLater(this, nowMicroseconds + PollMicroseconds);
             return ILoopBody.Never;
         }

@@ -4,10 +4,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Compares this node's state with the other voters once per second, using the state hash at the applied index and the page tree
-/// roots of checkpoints, whose positions are set by log entries. A node that differs from a majority stops and restarts with a
-/// peer's state. While a voter disagrees and no majority is known, a leader steps down and a node in doubt serves no requests. If
-/// all voters have reported and there is no majority, they all stop. Runs on the replica loop.
+/// Detects diverged state by comparing hashes with the other voters once per second: the state hash at the applied index, and the
+/// root hashes of checkpoints, which all nodes take at the same log indexes. A node that differs from a majority stops and
+/// restarts with a peer's state. While a voter disagrees and no majority is known, the state is "in doubt": the node serves no
+/// requests, and a leader steps down. If all voters have reported and there is no majority, they all stop. Runs on the replica
+/// loop.
 /// </summary>
 internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
 {
@@ -152,8 +153,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Ends a round of hash comparison, after the voters had a second to respond, and updates whether the local state is in
-    /// doubt. Without responses nothing changes, so a state in doubt stays in doubt.
+    /// Ends a round of hash comparison, after the voters had a second to respond, and updates whether the local state is in doubt
+    /// (contradicted by a voter and not confirmed by a majority). Without responses nothing changes, so a state in doubt stays in
+    /// doubt.
     /// </summary>
     private void EndRound(ShardReplica shard, IReadOnlyList<MemberInfo> voters, long nowMs)
     {
@@ -188,8 +190,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Stops serving the state to peers as soon as any voter contradicts it, because a copy would give it a majority and could
-    /// outvote the correct node. After a start, the state is also withheld until the other voters have reported.
+    /// Stops serving the local state to peers as soon as any voter reports a different hash, because a peer that copied a wrong
+    /// state would give it a majority against the correct node. After a start, the state is also withheld until the other voters
+    /// have reported their hashes.
     /// </summary>
     private void UpdateInDoubt(ShardReplica shard, HashVerdict roots)
     {
@@ -198,10 +201,11 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Restarts the node to replay its log when no voter has broken the tie. If the third node needs a checkpoint, it never will,
-    /// because a state in doubt is not served. The disagreeing nodes have the same log and retain an earlier state that a
-    /// majority agreed on, so a replay fixes the node that diverged and reproduces the state of the correct one. Both nodes
-    /// replay, but only once: if they differ again, the cause is not transient and only an operator can decide which is correct.
+    /// Restarts the node to replay its log when two nodes have different states and no third voter has broken the tie. A third
+    /// node that needs a checkpoint can never break it, because disputed states are not served to peers. The disagreeing nodes
+    /// have the same log and retain an earlier state that a majority agreed on, so a replay fixes the node that diverged and
+    /// reproduces the state of the correct one. Both nodes replay, but only once: if they differ again, the cause is not
+    /// transient and only an operator can decide which is correct.
     /// </summary>
     private void StopForReplay(ShardReplica shard)
     {
@@ -278,12 +282,15 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         /// <summary>The number of hash comparison rounds completed since startup.</summary>
         public int Rounds { get; set; }
 
-        /// <summary>Whether the last conclusive round of state hashes left the state in doubt.</summary>
+        /// <summary>
+        /// Whether, in the last conclusive round of comparison, a voter reported a different state hash and no majority confirmed
+        /// this node's.
+        /// </summary>
         public bool HashDisputed { get; set; }
 
         /// <summary>
-        /// When the current doubt about the state began: the last time, in monotonic milliseconds, at which the state was not in
-        /// doubt.
+        /// The last time, in monotonic milliseconds, at which no voter disputed the local state. It marks the start of the
+        /// current dispute, if there is one.
         /// </summary>
         public long DisputedSinceMs { get; set; }
 

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The file DIR/shard-N/bootstrap, which holds the initial membership of a new cluster. It is written once all members are known
-/// to be blank, and is used only while the log is empty. The first log entry supersedes it.
+/// The file DIR/shard-N/bootstrap, which holds the initial membership of a new cluster. It is written once all members have
+/// reported that they have no log yet, and is used only while the log is empty. The first log entry supersedes it.
 /// </summary>
 internal static class BootstrapFile
 {

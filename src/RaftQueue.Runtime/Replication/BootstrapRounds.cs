@@ -5,10 +5,10 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Bootstraps a new cluster. A node without a log takes part only after every configured member has reported that it is also
-/// blank and has the same ClusterId, Shards and members. All nodes then know the same initial membership, including incarnations,
-/// and the elected leader writes it as entry 1. A member that starts late simply receives that entry. If any member was restored
-/// from a backup, all must have been restored from the same one. Runs on the replica loop.
+/// Bootstraps a new cluster. A node without a log takes part in Raft only after every configured member has reported that it has
+/// no log either and has the same ClusterId, Shards and members. All nodes then know the same initial membership, including
+/// incarnations (data directory ids), and the elected leader writes it as entry 1. A member that starts late simply receives that
+/// entry. If any member was restored from a backup, all must have been restored from the same one. Runs on the replica loop.
 /// </summary>
 internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, ShardOpening[] shards)
 {
@@ -75,8 +75,9 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
     }
 
     /// <summary>
-    /// Detects the leader of an existing cluster whose commit index is below the state that this node was restored with. The node
-    /// then restarts without that state and fetches the cluster's.
+    /// Detects that this node, restored from a backup to form a new cluster, has reached a cluster that is already running: a
+    /// leader's commit index is below the index of the restored state. The node then restarts, discards that state and fetches
+    /// the running cluster's.
     /// </summary>
     public void DetectRunningCluster(ShardReplica shard, Message message)
     {
@@ -177,7 +178,7 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
         }
         catch (DiskException exception) when (exception.IsDiskFull)
         {
-            // No other node knows of the membership yet, so it is safe to retry on each sweep until there is space.
+            // No other node knows of the membership yet, so it is safe to retry the write periodically until the disk has space.
             if (_warned.Add("disk full"))
                 node.Log.Error($"shard {shard.Shard}: the cluster cannot start because the disk is full", exception);
             return;

@@ -1,8 +1,8 @@
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Replaces <c>Task.Delay</c> in the runtime: delays follow the node's clock and are completed by the replica loop's sweep, so
-/// they also work in virtual time. Thread-safe.
+/// Replaces <c>Task.Delay</c> in the runtime. Delays follow the node's clock and are completed by a periodic check on the replica
+/// loop, so they also work in the simulator's virtual time. Thread-safe.
 /// </summary>
 internal sealed class Delays(NodeShared node)
 {
@@ -10,7 +10,10 @@ internal sealed class Delays(NodeShared node)
     private readonly PriorityQueue<TaskCompletionSource, long> _waiting = new();
     private bool _isAbandoned;
 
-    /// <summary>Completes in the first sweep after <paramref name="durationMs"/>, or is canceled when the node stops.</summary>
+    /// <summary>
+    /// Completes at the replica loop's first periodic check after <paramref name="durationMs"/> has elapsed, or is canceled when
+    /// the node stops.
+    /// </summary>
     public Task WaitAsync(long durationMs, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource(node.CompletionOptions);

@@ -43,8 +43,8 @@ internal sealed class LeaderClock(IClock clock)
         _samples.TryGetValue(peer, out Sample sample) && clock.MonotonicMicroseconds - sample.TakenAt <= SampleLifeMicroseconds;
 
     /// <summary>
-    /// Sets the cluster time to the median of the voters' wall clocks when this node becomes the leader, but never to a time
-    /// before <paramref name="lastStampMs"/>. The clock samples arrived with the votes.
+    /// Sets the cluster time to the median of the voters' wall clocks, which arrived with their votes, when this node becomes the
+    /// leader. The time is never set before <paramref name="lastStampMs"/>, the timestamp of the last log entry.
     /// </summary>
     public void Start(long lastStampMs, IReadOnlyList<MemberInfo> voters)
     {
@@ -74,9 +74,9 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>
-    /// Steps forward to the time that a majority has reached if that is far ahead. Otherwise moves toward the median by at most a
-    /// tenth of the time since the last call. Does nothing without recent samples from a majority, as after a pause, because the
-    /// local clock may be the wrong one.
+    /// Corrects the cluster time from the voters' wall clocks. It jumps to the time that a majority has reached if that is far
+    /// ahead, and otherwise moves toward the median by at most a tenth of the time since the last call. Does nothing without
+    /// recent samples from a majority, as after a process pause, because the local clock may be the wrong one.
     /// </summary>
     public void Correct(IReadOnlyList<MemberInfo> voters)
     {

@@ -5,8 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The leader's background duties. It proposes ticks when timers are due, its settings, and checkpoint positions. It gives up
-/// leadership if its disk hangs or is full, its apply loop is stuck, or another node is the shard's preferred leader.
+/// The leader's background duties. It proposes the commands that fire due timers (ticks), replicate its settings and make all
+/// nodes take a checkpoint. It gives up leadership if its disk hangs or is full, its apply loop is stuck, or another node is the
+/// shard's preferred leader.
 /// </summary>
 internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyWatch applyWatch)
 {
@@ -128,8 +129,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     }
 
     /// <summary>
-    /// Transfers leadership to a healthy voter, because this node has the log but no usable state. The log is replicated to that
-    /// voter first.
+    /// Transfers leadership to a healthy voter, because this node cannot serve requests: its log is intact, but its job state is
+    /// lost or corrupt. The log is replicated to that voter first.
     /// </summary>
     private void TransferToNodeWithState(long nowMs)
     {
@@ -148,7 +149,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     /// <summary>
     /// Transfers leadership because a leader with a full disk rejects new work. If all voters are full, the leader stays, unless
-    /// it cannot even finish work, in which case leadership rotates slowly.
+    /// it has no space left to apply entries at all, in which case leadership rotates slowly.
     /// </summary>
     private void YieldForFullDisk(long nowMicroseconds, long nowMs)
     {
@@ -209,10 +210,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
 
     /// <summary>
-    /// Returns whether a restart would take long to replay the log even though it is short, as with timers that fall due together
-    /// or jobs on cold pages. The threshold is lower once the load has ceased, because a checkpoint then disturbs no requests. It
-    /// is doubled if checkpoints would run back to back: on an overloaded machine the same work takes longer, and continuous
-    /// checkpoints would slow it down further.
+    /// Returns whether a checkpoint is due because a restart would take long to replay the log even though it is short, as when
+    /// many timers fire together or jobs must be read from disk. The threshold is lower once the load has ceased, because a
+    /// checkpoint then disturbs no requests. It is doubled if checkpoints would run back to back: on an overloaded machine the
+    /// same work takes longer, and continuous checkpoints would slow it down further.
     /// </summary>
     private bool IsReplayExpensive(long nowMicroseconds, bool isAnyFull)
     {

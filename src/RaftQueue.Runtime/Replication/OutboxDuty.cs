@@ -21,7 +21,10 @@ internal sealed class OutboxDuty(ShardReplica replica)
     private long _notBefore;
     private LogIndex _index;
 
-    /// <summary>Stops waiting for the proposals of earlier terms.</summary>
+    /// <summary>
+    /// Resets message delivery for a new Raft term: clears the retry delay and stops waiting for delivery results that were
+    /// proposed in earlier terms.
+    /// </summary>
     public void TermStarted()
     {
         _notBefore = 0;

@@ -6,8 +6,8 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The loop that runs consensus for all shards of a node. It never blocks on a disk, the apply loop or a peer. Everything enters
-/// as an input and leaves as an effect, so its heartbeats accurately reflect whether it is alive.
+/// The event loop that runs Raft for all shards of a node. It never blocks on a disk, the apply loop or a peer: events arrive
+/// through its inbox, and slow work is handed to other threads. Its heartbeats therefore accurately reflect whether it is alive.
 /// </summary>
 internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 {
@@ -59,12 +59,13 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public ShardReplica Shard(ShardId shard) => _shards[shard.Value];
 
-    /// <summary>Returns the incarnation of a connected peer, or null if it is not connected.</summary>
+    /// <summary>Returns the incarnation (data directory id) of a connected peer, or null if the peer is not connected.</summary>
     public Incarnation? IncarnationOf(NodeId peer) => Peers.HandshakeOf(peer)?.Incarnation;
 
     /// <summary>
-    /// Whether any shard's local membership lists this node's incarnation. False on a first start, and after the data directory
-    /// was wiped until the leader has added the new incarnation, regardless of the entries received. Thread-safe.
+    /// Whether any shard's local membership lists this node with its current incarnation (data directory id). False on a first
+    /// start, and after the data directory was wiped until the leader has added the new incarnation, regardless of the entries
+    /// received. Thread-safe.
     /// </summary>
     public bool IsListedAsMember =>
         Array.Exists(_shards, shard => shard.Link.View.Membership?.Contains(node.Self, node.Incarnation) == true);
@@ -99,8 +100,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void PostInBatch(Action<long> input) => _inbox.Add(input);
 
     /// <summary>
-    /// Runs this loop on the calling log or peer thread unless it is already running, because waking the loop's thread costs more
-    /// than an iteration.
+    /// Processes the inputs posted with <c>PostInBatch</c> by running one loop iteration on the calling log or network thread,
+    /// unless the loop is already running. This costs less than waking the loop's own thread.
     /// </summary>
     public void EndOfBatch()
     {
@@ -136,8 +137,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     public void MembershipChanged() => _membershipChanged = true;
 
     /// <summary>
-    /// Lets the leader replace a member's old incarnation with the one in its handshake, after the member's data directory was
-    /// wiped. This applies if the peer reports that it is blank, or if another shard has already accepted the new incarnation.
+    /// Lets the leader replace a member's old incarnation (data directory id) with the one in its handshake, after the member's
+    /// data directory was wiped. This applies if the peer reports that it is new or wiped, or if another shard has already
+    /// accepted the new incarnation.
     /// </summary>
     public void NoticeIncarnation(NodeId peer, Handshake theirs, long nowMicroseconds)
     {
@@ -196,7 +198,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         foreach (ShardReplica shard in _shards)
             batchEnded |= shard.Proposals.PublishBatchDeadline(now);
 
-        // A command posted during this iteration may have relied on the batch deadline to wake the loop.
+        // A command posted during this iteration may not have woken the loop, because it expected a wakeup at the deadline of the
+        // current command batch. If that batch has ended, run again immediately.
         return batchEnded && !_inbox.IsEmpty ? now : NextDeadline(now);
     }
 
@@ -207,9 +210,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// On the leader, handles a peer's report of the membership entry that lists its new incarnation. If that entry is not in the
-    /// leader's log, it is or will be lost, so the leader adds the incarnation again. The peer's log cannot be corrected before
-    /// that, because responses from an unknown incarnation are ignored.
+    /// On the leader, handles a wiped peer's report of the membership entry that lists its new incarnation (data directory id).
+    /// If that entry is not in the leader's log, it is or will be lost, so the leader adds the incarnation again. The peer's log
+    /// cannot be corrected before that, because responses from an unknown incarnation are ignored.
     /// </summary>
     public void OnMembershipClaim(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
@@ -217,8 +220,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             return;
         if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation))
             return;
-        // An entry before the start of the local log may have been committed long ago, in which case the peer is a replaced
-        // incarnation that has reappeared.
+        // An entry before the start of the local log may have been committed long ago. The peer would then be running on an old
+        // data directory that has since been replaced, and must not be added again.
         bool mayBeCommitted =
             index > LogIndex.Zero
             && index <= shard.Raft.LastIndex
@@ -258,8 +261,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// Returns the member record for a peer's new incarnation. It uses the addresses that the peer advertises, except for a
-    /// joining node, whose addresses were given by the operator.
+    /// Returns the member record for a peer that connected with a new data directory. It uses the addresses that the peer
+    /// advertises, except for a joining node, whose addresses were given by the operator.
     /// </summary>
     private static MemberInfo InfoOf(Handshake theirs, MemberInfo? known) =>
         known is not null && (known.Incarnation == ClusterChangeStep.PlaceholderIncarnation || theirs.PeerAddress.Length == 0)
@@ -268,7 +271,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     private void NoticeIncarnations(long now)
     {
-        // This is repeated because the current leader may not have been the leader when the wiped node connected.
+        // Check the connected peers for wiped data directories periodically, because this node may not have been the leader when
+        // a wiped node connected.
         foreach (NodeId peer in Peers.ConnectedPeers())
         {
             if (Peers.HandshakeOf(peer) is { } handshake)

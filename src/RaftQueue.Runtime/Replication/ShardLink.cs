@@ -29,8 +29,8 @@ internal sealed class ShardLink
     public LogIndex CheckpointIndex => _applied.CheckpointIndex;
 
     /// <summary>
-    /// The time spent applying since the newest checkpoint position, which approximates the replay time of a restart. Written by
-    /// the apply loop.
+    /// The time spent applying entries since this node last started a checkpoint, which approximates the replay time of a
+    /// restart. Written by the apply loop.
     /// </summary>
     public long AppliedMicroseconds
     {

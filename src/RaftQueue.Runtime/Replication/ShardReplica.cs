@@ -84,21 +84,22 @@ internal sealed class ShardReplica
     public Proposals Proposals { get; }
 
     /// <summary>
-    /// Whether the local state differs from a voter's and no majority is known to agree with it (see
-    /// <see cref="StateHashWatch"/>). A node in doubt serves no requests. A leader in doubt still replicates the log, so that the
-    /// other nodes can report their state.
+    /// Whether the local state is in doubt: its hash differs from a voter's, and no majority is known to agree with it (see
+    /// <see cref="StateHashWatch"/>). Such a node serves no requests. As the leader, it still replicates the log, so that the
+    /// other nodes can report their hashes.
     /// </summary>
     public bool IsStateUnconfirmed { get; private set; }
 
     /// <summary>
-    /// Whether this node has the log but not the state that precedes it. It stores entries and votes normally. If it must become
-    /// the leader because no other node has all acknowledged entries, it replicates them to a node that has the state and serves
-    /// no requests.
+    /// Whether this node's log is intact but the checkpoint from which the log continues is lost or corrupt, so that no entries
+    /// can be applied. The node stores entries and votes normally. If it must become the leader because no other node has all
+    /// acknowledged entries, it serves no requests and replicates them to a node that has the state.
     /// </summary>
     public bool LacksState => _stateNeeded is not null;
 
     /// <summary>
-    /// Whether this node cannot serve requests because its state is in doubt, or because it is the leader and lacks the state.
+    /// Whether this node cannot serve requests, because its state may have diverged from the other voters', or because it is the
+    /// leader and its state is lost or corrupt.
     /// </summary>
     public bool CannotServe => IsStateUnconfirmed || (LacksState && Raft.Role == Role.Leader);
 
@@ -115,8 +116,8 @@ internal sealed class ShardReplica
     public LogIndex AgreedCheckpoint { get; set; }
 
     /// <summary>
-    /// On the leader, the index at or after which every responsive voter, except those in <see cref="SkipsCheckpoint"/>, has
-    /// reported a checkpoint.
+    /// On the leader, the highest log index such that every responsive voter has reported a checkpoint at or after it. Recently
+    /// connected voters (<see cref="SkipsCheckpoint"/>) are ignored.
     /// </summary>
     public LogIndex CheckpointOfAll { get; set; }
 
@@ -135,7 +136,7 @@ internal sealed class ShardReplica
     /// </summary>
     public bool IsOpenElsewhere { get; set; }
 
-    /// <summary>The size of the entries written since the last checkpoint position that this node applied.</summary>
+    /// <summary>The size of the log entries written since this node last started or installed a checkpoint.</summary>
     public long LogBytesSinceCheckpoint { get; set; }
 
     /// <summary>
@@ -148,7 +149,8 @@ internal sealed class ShardReplica
     private long LastStampMs => Raft.Effects.EntriesToWrite is [.., { } last] ? last.Header.TimestampMs : _writtenStampMs;
 
     /// <summary>
-    /// Runs one iteration: timers, leader duties, pending proposals and sends, and then Raft's effects until none are left.
+    /// Runs one loop iteration for the shard: timers, the leader's background work, and pending proposals and sends. It then
+    /// carries out the actions that Raft requests, such as log writes and messages, until none are left.
     /// </summary>
     public void Advance(long nowMicroseconds)
     {
@@ -351,7 +353,8 @@ internal sealed class ShardReplica
 
     private void ProposeRaftEntries(long nowMicroseconds)
     {
-        // Start the clock before the first entry of the term. Timers stamped with an older time would fall due too early.
+        // Start the cluster clock before the first entry of the term. Delays computed from an outdated entry timestamp would
+        // expire too early.
         if (Raft.Role == Role.Leader && Raft.Term != _clockTerm && !TryStartClock(nowMicroseconds))
             return;
         if (Raft.WantsMembership is { } membership && !IsInRemovalGracePeriod(nowMicroseconds))
@@ -441,7 +444,8 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// Carries out Raft's effects. Returns true if the role, term or leader changed, which may cause further effects.
+    /// Carries out the actions that Raft has requested, such as log writes and messages. Returns true if the role, term or leader
+    /// changed, which may cause further actions.
     /// </summary>
     private bool Drain(long nowMicroseconds)
     {

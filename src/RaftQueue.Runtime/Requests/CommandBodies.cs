@@ -7,7 +7,9 @@ namespace RaftQueue.Runtime;
 /// <summary>The bodies of the commands that a node generates itself.</summary>
 internal static class CommandBodies
 {
-    /// <summary>The body of tick and checkpoint commands.</summary>
+    /// <summary>
+    /// The empty body of the commands that have no arguments: a tick, which fires due timers, and a checkpoint request.
+    /// </summary>
     public static ReadOnlyMemory<byte> Empty { get; } = Write(static writer => EmptyCommand.Write(writer));
 
     public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) =>

@@ -23,6 +23,9 @@ public enum NotAppliedReason
     /// <summary>The command exceeds the maximum entry size.</summary>
     TooLarge,
 
-    /// <summary>This node could not report the outcome: it has no state yet, or its disk is full or stalled.</summary>
+    /// <summary>
+    /// This node rejected the command because it would be unable to report the outcome: it has no job state yet, or its disk is
+    /// full or stalled.
+    /// </summary>
     CannotRespond,
 }

@@ -35,8 +35,8 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public bool IsLease => Type == CommandType.Lease;
 
     /// <summary>
-    /// Whether this is a lease request with an idempotency key. Its jobs may be held by an earlier call with the same key, or a
-    /// retry may ask for them.
+    /// Whether this is a lease request with an idempotency key. Jobs granted to such a request may already be in use by an
+    /// earlier call with the same key, or may be returned to a later retry.
     /// </summary>
     public bool IsKeyedLease => IsLease && LeaseCommand.TryRead(Body.Span, out LeaseCommand command) && command.Envelope.HasKey;
 
@@ -45,7 +45,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>
     public long WaitUntilMicroseconds { get; set; }
 
-    /// <summary>The time after which an undecided request completes as unknown.</summary>
+    /// <summary>The time after which a request whose outcome is still not known completes with an unknown outcome.</summary>
     public required long DeadlineMicroseconds { get; init; }
 
     /// <summary>

@@ -44,7 +44,10 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     public void Add(PendingRequest request) =>
         Add(new WaitingCommand(request.Type, node.Incarnation, node.Self, request.Number, request.Body, request));
 
-    /// <summary>Adds a command that the leader generates itself, such as a tick, a checkpoint position or settings.</summary>
+    /// <summary>
+    /// Adds a command that the leader generates itself, for example to fire due timers, request a checkpoint or replicate its
+    /// settings.
+    /// </summary>
     public void AddOwn(CommandType type, ReadOnlyMemory<byte> body) =>
         Add(new WaitingCommand(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null));
 
@@ -152,8 +155,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         NodeMessageCodec.Send(node, to, replica.Shard, NodeMessageKind.Rejected, (ulong)reason, number);
 
     /// <summary>
-    /// Returns why the log accepts no new work, locally or on a majority. Commands that finish work are accepted as long as
-    /// reserved space remains.
+    /// Returns why the log accepts no new work, locally or on a majority. Commands that finish existing work, such as acks, are
+    /// accepted as long as reserved disk space remains.
     /// </summary>
     public NotAppliedReason LogRejectionReason()
     {
@@ -163,8 +166,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Returns why a command is rejected, if it is. Commands that finish work have higher limits than new work and may use a full
-    /// disk's reserved space.
+    /// Returns why a command is rejected, or <c>None</c> if it is accepted. Commands that finish existing work, such as acks,
+    /// have higher limits than new work and may use a full disk's reserved space.
     /// </summary>
     private NotAppliedReason RejectionReason(CommandType type)
     {
@@ -209,7 +212,10 @@ internal readonly record struct WaitingCommand(
     PendingRequest? Local
 )
 {
-    /// <summary>Whether the command arrived in its own message, whose buffer nothing else reads.</summary>
+    /// <summary>
+    /// Whether the command was the only one in a forwarded message. Nothing else reads that message's buffer, so the log entry
+    /// can be built in it without a copy.
+    /// </summary>
     public bool IsAlone { get; init; }
 
     public int Size => CommandFrame.HeaderSize + Body.Length;

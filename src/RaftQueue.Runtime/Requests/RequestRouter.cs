@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Routes this node's client requests for one shard to its leader and resends them after every leader change. Duplicates are
-/// harmless because request numbers are part of the replicated state. Runs on the replica loop, except for the members marked
-/// thread-safe.
+/// Routes this node's client requests for one shard to its leader and resends them after every leader change. Resending is
+/// harmless because the state machine detects duplicates by their request number. Runs on the replica loop, except for the
+/// members marked thread-safe.
 /// </summary>
 internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
 {
@@ -203,8 +203,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
                     CompleteAsUnknown(request);
                 else if (!request.WasResent)
                 {
-                    // The request or its empty response may have been lost. The leader recognizes a resent request as the same
-                    // one.
+                    // Resend the lease request once, because the request or the leader's "no jobs" response may have been lost.
+                    // The leader recognizes a resent request as the same one.
                     request.WasResent = true;
                     Route(request, nowMicroseconds);
                 }
@@ -261,8 +261,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Called when the local state is in doubt and may report wrong outcomes. Requests that were already sent complete as
-    /// unknown. The others are held until the doubt is resolved, as if there were no leader.
+    /// Called when the local state may have diverged from the other nodes' and could report wrong outcomes. Requests that were
+    /// already sent complete with an unknown outcome. The others wait until the state is confirmed, as if there were no leader.
     /// </summary>
     public void OnStateInDoubt(long nowMicroseconds)
     {
@@ -331,8 +331,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     private bool CannotRespond => replica.LacksState || replica.Link.AppliedIndex == LogIndex.Zero || node.StateOutOfSpace;
 
     /// <summary>
-    /// The reason why a request was never sent. A leader that has not proposed it within the timeout is blocked by its own disk
-    /// or those of its followers.
+    /// The reason to report for a request that timed out without being sent or proposed. On a working leader it is
+    /// <c>Overloaded</c>, because the leader must have been blocked by its own disk or those of its followers.
     /// </summary>
     private NotAppliedReason UnsentReason =>
         CannotRespond ? NotAppliedReason.CannotRespond

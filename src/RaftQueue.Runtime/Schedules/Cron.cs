@@ -48,7 +48,8 @@ public sealed class Cron
         _zone = zone;
         string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal);
         _isInterval = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
-        // Cronos rejects a step of a day or more, and leading zeros in a step.
+        // Rewrite the hour step in a normalized form, because the Cronos parser rejects a step of 24 hours or more, and leading
+        // zeros in a step.
         if (_isInterval)
             hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
         string time = $"{List(0)} {List(1)} {(_isInterval ? hours : List(2))}";

@@ -56,8 +56,8 @@ public sealed class Recurrence
     }
 
     /// <summary>
-    /// Returns a time whose next occurrence is the last one at or before <paramref name="untilMs"/>, or
-    /// <paramref name="afterMs"/> if there is no occurrence between the two.
+    /// Skips missed occurrences except the latest. Returns a time from which <c>Next</c> yields the last occurrence at or before
+    /// <paramref name="untilMs"/>, or <paramref name="afterMs"/> if there is no occurrence between the two.
     /// </summary>
     public long BeforeLast(long afterMs, long untilMs)
     {

@@ -23,7 +23,8 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     private LogIndex _index;
 
     /// <summary>
-    /// Resets the duty for a new term: discards computed schedule times and stops waiting for earlier proposals.
+    /// Resets the schedule computation for a new Raft term: discards computed run times and stops waiting for those proposed in
+    /// earlier terms.
     /// </summary>
     public void TermStarted()
     {
@@ -115,7 +116,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
             return [];
         }
 
-        // After a long outage, skip the missed times unless the schedule fires all of them.
+        // After a long outage, skip the missed run times, unless the schedule is configured to run every missed occurrence.
         long after =
             schedule.Missed == MissedChoice.All
                 ? schedule.AfterMs

@@ -68,7 +68,7 @@ public static class BodyParsing
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            // The parser reached the error, so the path so far is the result.
+            // Parsing stopped at the invalid JSON, so the path collected so far points to the error.
         }
 
         return Join(path);

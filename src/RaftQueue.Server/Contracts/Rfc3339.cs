@@ -47,7 +47,8 @@ public static class Rfc3339
     {
         DateTime time = DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(unixMs, 0, JobLimits.MaxTimeMs));
         Span<byte> text = stackalloc byte[28];
-        time.TryFormat(text, out _, "O", CultureInfo.InvariantCulture); // 2026-01-31T12:00:00.0000000Z
+        // The "O" format yields 2026-01-31T12:00:00.0000000Z, which is then cut to milliseconds.
+        time.TryFormat(text, out _, "O", CultureInfo.InvariantCulture);
         text[..(Length - 1)].CopyTo(destination);
         destination[Length - 1] = (byte)'Z';
     }

@@ -24,7 +24,7 @@ internal static class DashboardEndpoints
     {
         routes.MapPost("/v1/session", server.Handle(WorkLane.Status, static context =>
             {
-                // A session cookie cannot be used to renew the session.
+                // Require the admin token itself, so that a session cookie cannot be used to renew the session.
                 if (context.Server.Sessions is not null && context.Http.Request.Headers.Authorization.Count == 0)
                     return Task.FromResult<Problem?>(RequestHandler.NoToken);
                 context.Server.Sessions?.Begin(context.Http);

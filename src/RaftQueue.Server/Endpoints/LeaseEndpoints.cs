@@ -58,7 +58,8 @@ internal static class LeaseEndpoints
     /// </summary>
     private static Problem? RequestProblem(IReadOnlyList<TokenResults> finished, Problem? refused)
     {
-        // Failing the whole request loses no token results, because a retry with the same idempotency key returns them.
+        // If the outcome of leasing is unknown, fail the whole request. The results of its `finish` items, such as acks, are not
+        // lost, because a retry with the same idempotency key returns them.
         if (refused?.Code == ProblemCode.OutcomeUnknown)
             return refused;
         if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed))

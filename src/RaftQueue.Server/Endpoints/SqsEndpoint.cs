@@ -11,8 +11,8 @@ internal static class SqsEndpoint
 {
     /// <summary>
     /// The maximum size of a form body that is read before admission control. The older SQS query protocol names the action in
-    /// the body, and the action determines the request's <see cref="WorkLane"/>. A larger form is treated as new work without
-    /// being read.
+    /// the body, and the action determines the request's admission class (<see cref="WorkLane"/>). A larger form is treated as
+    /// new work without being read.
     /// </summary>
     private const int ShortFormBytes = 16 * 1024;
 

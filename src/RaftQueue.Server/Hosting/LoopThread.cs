@@ -53,7 +53,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     public void WakeBy(long microseconds)
     {
-        // Publish the caller's input before reading the deadline, so that the next iteration sees it.
+        // Make the work that the caller has just queued visible before reading the time of the loop's next iteration, so that
+        // this iteration sees the work.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _nextTurnAt) > microseconds)
             Wake();
@@ -69,7 +70,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
         try
         {
-            // Run only one iteration, because the caller has its own work.
+            // Run only one iteration on the calling thread, which has its own work. Wake the loop's thread if another iteration
+            // is due before that thread would wake up.
             if (RunTurn() < _nextTurnAt)
                 Wake();
         }

@@ -15,7 +15,7 @@ public sealed class OpenConnection(ConnectionContext connection, long opened)
 
     /// <summary>
     /// Whether the connection was accepted beyond the connection limit, so that it serves only health checks and requests that
-    /// finish work. See <see cref="OpenConnections.MayBeginWork"/>.
+    /// finish existing work, such as acks. See <see cref="OpenConnections.MayBeginWork"/>.
     /// </summary>
     public bool IsExtra { get; internal set; }
 

@@ -58,8 +58,8 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     }
 
     /// <summary>
-    /// Returns whether a request for new work may start on this connection, which must be within the limit or able to replace an
-    /// idle one.
+    /// Returns whether a request for new work, such as an enqueue, may start on this connection. A connection that was accepted
+    /// beyond the limit qualifies only if a regular slot is free or can be freed by closing an idle connection.
     /// </summary>
     public bool MayBeginWork(OpenConnection connection)
     {

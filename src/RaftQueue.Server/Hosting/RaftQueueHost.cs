@@ -70,7 +70,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     internal OpenConnections Connections => _server.Connections;
 
     /// <summary>
-    /// Completes when the node has stopped on its own, with the exception from a bug or a disk failure, or with null.
+    /// Completes when the node stops on its own. The result is the exception from the bug or disk failure that stopped it, or
+    /// null if there was none.
     /// </summary>
     public Task<Exception?> Ended => _ended.Task;
 
@@ -129,7 +130,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
         }
         catch (SocketException exception)
         {
-            // Kestrel produces a readable error only for an address that is in use.
+            // Add the listen addresses to the error, because Kestrel produces a readable message only for an address that is
+            // already in use.
             string others = options.Faktory is { } faktory ? $", or Faktory at {faktory.Text}" : "";
             throw new IOException($"Http: cannot listen at {options.Http.Text}{others}: {exception.Message}.", exception);
         }

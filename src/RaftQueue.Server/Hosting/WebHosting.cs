@@ -109,7 +109,7 @@ internal static class WebHosting
         {
             ForwardedHeaders = ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto,
         };
-        options.KnownProxies.Clear(); // trust loopback only if it is configured
+        options.KnownProxies.Clear(); // ASP.NET Core trusts loopback proxies by default; trust only the configured ones
         options.KnownIPNetworks.Clear();
         foreach (System.Net.IPNetwork proxy in proxies)
             options.KnownIPNetworks.Add(proxy);

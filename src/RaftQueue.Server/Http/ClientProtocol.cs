@@ -5,7 +5,7 @@ namespace RaftQueue.Server.Http;
 
 /// <summary>Defines how one kind of client authenticates and receives errors.</summary>
 /// <param name="HasToken">Returns whether a request carries the cluster's token or a valid browser session.</param>
-/// <param name="RefuseAsync">Responds with a problem.</param>
+/// <param name="RefuseAsync">Sends an error response in the format that this kind of client expects.</param>
 internal sealed record ClientProtocol(
     Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken,
     Func<HttpContext, Problem, Task> RefuseAsync

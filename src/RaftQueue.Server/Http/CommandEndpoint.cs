@@ -22,8 +22,8 @@ internal enum BodyKind
 }
 
 /// <summary>
-/// Parses a request, whose body is in the scratch buffers, into a command in <see cref="RequestScratch.Command"/>. Returns null
-/// on success.
+/// Parses a request, whose body has been received into its pooled buffers, into a state machine command in
+/// <see cref="RequestScratch.Command"/>. Returns null on success, or else the error to respond with.
 /// </summary>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="shard">The shard that receives the command.</param>

@@ -51,7 +51,8 @@ internal sealed class HostNames(ServerOptions options, Func<NodeStatus> status)
     }
 
     /// <summary>
-    /// Returns whether the name belongs to a current member, which may have joined after the settings were written.
+    /// Returns whether <c>name</c> is the HTTP host name of a current cluster member. This also covers members that joined after
+    /// this node's settings were written.
     /// </summary>
     private bool IsMember(string name) =>
         status()

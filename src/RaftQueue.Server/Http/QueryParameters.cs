@@ -44,7 +44,10 @@ internal sealed class QueryParameters(HttpRequest request)
     /// <summary>Reads <c>?limit=</c>, the page size of a listing.</summary>
     public int Limit() => (int)(Integer("limit", 1, 1000) ?? 100);
 
-    /// <summary>Reads one of two values; the first is the default.</summary>
+    /// <summary>
+    /// Reads a query parameter that must equal <c>defaultValue</c> or <c>other</c>, and records an error otherwise. Returns
+    /// <c>defaultValue</c> if the parameter is absent.
+    /// </summary>
     public string OneOf(string name, string defaultValue, string other)
     {
         string text = Text(name) ?? defaultValue;

@@ -53,8 +53,9 @@ internal static class RequestHandler
     ) => server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
 
     /// <summary>
-    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> determines each request's
-    /// <see cref="WorkLane"/> for admission control and may read the body to do so.
+    /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request as a status
+    /// request, finishing work or new work (<see cref="WorkLane"/>), which decides whether it is admitted under overload. It may
+    /// read the body to do so.
     /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server,
@@ -72,8 +73,8 @@ internal static class RequestHandler
                 Problem? problem = Refuse(http, server, protocol);
                 if (problem is null)
                 {
-                    // Only authenticated requests protect a connection from eviction. Otherwise unauthenticated clients could
-                    // occupy every connection.
+                    // When connections run short, the server closes idle ones. Only authenticated requests mark a connection as
+                    // in use, because unauthenticated clients could otherwise occupy every connection.
                     if (!AllowsAnonymous(http))
                         connection = http.Features.Get<OpenConnection>();
                     connection?.Begin();

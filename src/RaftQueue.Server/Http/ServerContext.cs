@@ -30,7 +30,9 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public OpenConnections Connections => connections;
 
-    /// <summary>Gets the browser sessions, or null if no token is required.</summary>
+    /// <summary>
+    /// Gets the service that issues and validates the dashboard's session cookies, or null if no admin token is required.
+    /// </summary>
     public BrowserSession? Sessions { get; } = options.AdminToken is { } token ? new BrowserSession(token, clock) : null;
 
     public HostNames HostNames { get; } = new(options, node.Status);

@@ -39,8 +39,8 @@ internal static class Metrics
     }
 
     /// <summary>
-    /// Returns the cardinality limit of an instrument. Memory for all series is allocated up front. Series over the limit get the
-    /// label <c>otel_metric_overflow</c> instead of their own.
+    /// Returns the maximum number of time series (label combinations) for an instrument. Memory for all series is allocated up
+    /// front. Series over the limit get the label <c>otel_metric_overflow</c> instead of their own.
     /// </summary>
     private static int MaxSeriesOf(string instrument)
     {

@@ -102,7 +102,9 @@ internal sealed class QueueMetrics : IDisposable
             _names.Clear();
             _meter.Dispose();
             _meter = NewMeter();
-            return []; // The replacement instruments report the values later in this same collection.
+            // Report nothing here. The instruments that were just recreated report the values later in this same metrics
+            // collection.
+            return [];
         }
 
         return _rows.SelectMany(row =>
@@ -112,7 +114,10 @@ internal sealed class QueueMetrics : IDisposable
         );
     }
 
-    /// <summary>Reads all queues. Blocking on the apply loop is acceptable, because this thread only collects metrics.</summary>
+    /// <summary>
+    /// Reads the statistics of all queues from this node's state machines. Blocking until they respond is acceptable, because
+    /// this thread only collects metrics.
+    /// </summary>
     private List<Row> Read()
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_server.Stopping);

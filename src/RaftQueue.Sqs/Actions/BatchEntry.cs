@@ -11,7 +11,9 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     public SqsError? Error { get; set; }
 
     /// <summary>Reads and validates the entries of a batch request.</summary>
-    /// <param name="action">The action's name, which prefixes the entries in a form.</param>
+    /// <param name="action">
+    /// The SQS action's name. In a form-encoded request, the field names of the entries start with it.
+    /// </param>
     public static IReadOnlyList<BatchEntry> Read(ActionContext context, string action)
     {
         IReadOnlyList<RequestFields> items = context.Fields.Items("Entries", $"{action}RequestEntry");

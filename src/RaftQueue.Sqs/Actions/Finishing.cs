@@ -149,7 +149,8 @@ internal static class Finishing
         var batch = new TokenBatch(verb, context.Cluster.Node.Shards.Count, key: null);
         for (int i = 0; i < handles.Count; i++)
         {
-            // The zero delay makes a released message available again immediately.
+            // A visibility timeout of zero nacks the message. The zero delay then makes it available again immediately, without a
+            // backoff.
             var update = new LeaseUpdate
             {
                 LeaseMs = leaseMs(i),

@@ -25,7 +25,8 @@ internal static class QueueActions
         QueueState before = await context
             .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
             .ConfigureAwait(false);
-        // Always store a setting, because a queue without settings is removed automatically when its last message is gone.
+        // Store at least one setting (the default lease time), because a queue without settings is removed automatically when its
+        // last message is gone.
         if (before.Settings.Defaults.LeaseMs is null)
             patch.SetDefault("leaseMs", DefaultLeaseMs);
         if (before.StoredAttribute(QueueAttributes.Created) is null)
@@ -142,7 +143,10 @@ internal static class QueueActions
         return SqsAction.WriteNothing;
     }
 
-    /// <summary>Applies the patch, and creates the queue if it does not exist.</summary>
+    /// <summary>
+    /// Applies the settings changes in <c>patch</c> to the queue, and creates the queue if it does not exist. Does nothing if
+    /// there are no changes.
+    /// </summary>
     public static async Task ChangeAsync(ActionContext context, byte[] queue, SettingsPatch patch)
     {
         if (patch.IsEmpty)

@@ -37,7 +37,9 @@ internal static class QueueTags
         return reply => reply.Pairs("Tags", "Tag", state.Tags);
     }
 
-    /// <summary>Validates the tags from a client and adds them to a patch.</summary>
+    /// <summary>
+    /// Validates the tags from a client and adds them to <c>patch</c>, the pending changes to the queue's settings.
+    /// </summary>
     public static void Add(IReadOnlyList<KeyValuePair<string, string>> tags, SettingsPatch patch)
     {
         foreach ((string key, string value) in tags)

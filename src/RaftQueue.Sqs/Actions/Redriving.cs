@@ -20,8 +20,8 @@ internal static class Redriving
     }
 
     /// <summary>
-    /// Implements StartMessageMoveTask, which moves all messages out of a dead-letter queue, without a rate limit. The task
-    /// handle is an operation id, whose progress the HTTP API reports.
+    /// Implements StartMessageMoveTask, which moves all messages out of a dead-letter queue, without a rate limit. The returned
+    /// task handle is the id of a RaftQueue bulk operation, whose progress the HTTP API reports.
     /// </summary>
     public static async Task<Action<ReplyWriter>> StartAsync(ActionContext context)
     {

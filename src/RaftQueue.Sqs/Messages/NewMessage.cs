@@ -92,8 +92,8 @@ internal sealed class NewMessage
             headers.Add(KeyValuePair.Create(FifoMetadata.DeduplicationField, _fifo.DeduplicationId));
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
-        // Always write the headers, even if empty, so that the job does not inherit the queue's default headers, which hold the
-        // queue's attributes.
+        // Always write the headers, even if empty. Otherwise the job would inherit the queue's default job headers, which are
+        // used to store the queue's SQS attributes.
         MessagePackWriter map = JobContent.Add(content, start, ContentField.Headers);
         map.WriteMapHeader(headers.Count);
         foreach ((string name, string value) in headers)

@@ -87,7 +87,8 @@ public static class StoredMessageAttributes
         catch (Exception exception)
             when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            // Another producer used this header name, or the payload was modified. The message must still be deliverable.
+            // The attributes cannot be parsed, because a non-SQS producer used the same header name or the payload was modified.
+            // Deliver the message without attributes.
             attributes.Clear();
         }
 

@@ -51,7 +51,9 @@ internal static class QueueAttributes
         .. StoredForFifo,
     ];
 
-    /// <summary>Validates the attributes from a client and adds them to a patch.</summary>
+    /// <summary>
+    /// Validates the queue attributes from a client and adds them to the pending changes to the queue's settings.
+    /// </summary>
     public static void Set(
         IReadOnlyList<KeyValuePair<string, string>> attributes,
         byte[] queue,

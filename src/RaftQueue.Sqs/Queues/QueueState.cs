@@ -66,7 +66,8 @@ internal sealed class QueueState
         var reader = new MessagePackReader(encoded);
         if (!QueueView.TryRead(ref reader, out QueueView view))
             throw new InvalidDataException("A queue returned by the state machine could not be decoded.");
-        // Settings that were too large to be included in the view are treated as absent.
+        // The state machine omits a queue's settings from its response if they are too large. Treat the queue as having no
+        // settings in that case.
         if (!QueueSettings.TryParse(view.Settings, out QueueSettings settings))
             settings = QueueSettings.None;
         return new QueueState(name)

@@ -33,7 +33,10 @@ internal sealed class BatchBuilder(int shards)
     /// </summary>
     public long SpaceFor(int entryBytes) => WalFormat.RoundUp(BatchHeader.SizeOf(shards, 1) + entryBytes);
 
-    /// <summary>Starts a batch that may use up to <paramref name="capacity"/> bytes of the segment.</summary>
+    /// <summary>
+    /// Starts a batch that may use up to <paramref name="capacity"/> bytes of the segment. <c>rows</c> is the state of each
+    /// shard's log before this batch, which is stored in the batch header.
+    /// </summary>
     public void Start(ReadOnlySpan<ShardRow> rows, long capacity)
     {
         _parts.Clear();
@@ -51,8 +54,8 @@ internal sealed class BatchBuilder(int shards)
     }
 
     /// <summary>
-    /// Adds a record that restarts a shard's log after <paramref name="position"/>, for a checkpoint received from another node.
-    /// Returns false if the batch is full.
+    /// Adds a record that discards a shard's log and makes it begin after <paramref name="position"/>, for a checkpoint received
+    /// from another node. Returns false if the batch is full.
     /// </summary>
     public bool TryAddRestart(ShardId shard, LogPosition position)
     {

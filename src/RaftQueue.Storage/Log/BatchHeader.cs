@@ -47,7 +47,8 @@ internal sealed record BatchHeader(
     }
 
     /// <summary>
-    /// Writes the fixed part of the header and its checksum. The rows and records must already follow the fixed part.
+    /// Writes the fixed-size start of the batch header, including the checksum. The rest of the header (each shard's state and
+    /// the batch's records) must already be in the buffer, because the checksum covers it.
     /// </summary>
     public static void Seal(
         Span<byte> header,

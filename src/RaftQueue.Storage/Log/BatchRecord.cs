@@ -29,7 +29,9 @@ internal readonly record struct BatchRecord(
     /// <summary>Gets the end of the shard's log after this record.</summary>
     public LogPosition Last => Kind == BatchRecordKind.Restart ? new(Term, Index) : new(LastTerm, Index + (Count - 1));
 
-    /// <summary>Gets the position of the log entry just before this record's first entry. Valid only for a run.</summary>
+    /// <summary>
+    /// Gets the position of the log entry just before this record's first entry. Valid only for a record that appends entries.
+    /// </summary>
     public LogPosition Before => new(Term, Index.Previous);
 
     public void Write(Span<byte> into)

@@ -15,11 +15,14 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
 
     private const long RetryMicroseconds = 1_000_000;
 
-    /// <summary>The number of bytes zeroed in one slice, which bounds how long the WAL loop may have to wait.</summary>
+    /// <summary>
+    /// The number of bytes of a new spare segment that are zero-filled in one step. It bounds how long the log writer may have to
+    /// wait for a step in progress.
+    /// </summary>
     private readonly long _sliceBytes = Math.Min(MaxSliceBytes, options.SegmentBytes / MinSlices);
 
-    private readonly Lock _gate = new(); // never held across I/O
-    private readonly Lock _preparation = new(); // allows one slice at a time, from any loop
+    private readonly Lock _gate = new(); // guards the segment lists; never held across I/O
+    private readonly Lock _preparation = new(); // lets only one thread at a time zero-fill part of a spare segment
     private readonly List<Segment> _live = [];
     private readonly Queue<string> _spares = new();
     private IDiskFile? _preparing;
@@ -71,7 +74,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     }
 
     /// <summary>
-    /// Turns the files that are not part of the log into spares. These are crash leftovers and the spares of the previous run.
+    /// Turns the files that are not part of the log into spares, which are preallocated files for future segments. These files
+    /// are crash leftovers and the spares of the previous run.
     /// </summary>
     public void CollectSpares(IReadOnlySet<string> inUse)
     {
@@ -100,8 +104,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     public string PathOf(long sequence) => Path.Combine(walDirectory, SegmentHeader.FileName(sequence));
 
     /// <summary>
-    /// Durably renames a spare to segment <paramref name="sequence"/> and adds it to the log. Returns false if there is no spare
-    /// and no space for one. The file's content is not part of the log until a header is written.
+    /// Durably renames a spare (preallocated) file to segment <paramref name="sequence"/> and adds it to the log. Returns false
+    /// if there is no spare and no space for one. The file's content is not part of the log until a header is written.
     /// </summary>
     public bool TryActivate(long sequence, long now, bool isStart = false)
     {

@@ -79,7 +79,7 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
         }
     }
 
-    /// <summary>Returns the slot of an entry, or null if the log does not contain it.</summary>
+    /// <summary>Returns where an entry is stored (in memory, on disk or both), or null if the log does not contain it.</summary>
     public EntrySlot? SlotAt(LogIndex index)
     {
         lock (_gate)
@@ -203,7 +203,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     {
         lock (_gate)
         {
-            // Skip an entry that was replaced or released while it was being written, because it will never be read.
+            // Skip an entry that was replaced, or discarded after a checkpoint, while it was being written. It will never be
+            // read.
             if (!slots.Holds(entry.Index))
                 return;
             ref EntrySlot slot = ref slots.At(entry.Index);
@@ -250,8 +251,8 @@ internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore seg
     }
 
     /// <summary>
-    /// Reads adjacent entries. Returns false if they were released and their segment recycled, or if a non-blocking read would
-    /// have to wait for the disk.
+    /// Reads entries that are adjacent on disk in one call. Returns false if they were discarded after a checkpoint and their
+    /// segment was recycled, or if a non-blocking read would have to wait for the disk.
     /// </summary>
     private bool ReadAdjacent(List<EntrySlot> adjacent, LogIndex index, List<LogEntry> into, bool waits)
     {

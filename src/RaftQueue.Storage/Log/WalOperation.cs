@@ -20,12 +20,14 @@ internal sealed class WalOperation(WalOperationKind kind, ShardId shard, long en
 
     /// <summary>
     /// Gets or sets a log position whose meaning depends on the kind. For an append, it is the entry just before the first one
-    /// that is not yet in a batch. For a release or restart, it is the last entry that is no longer needed.
+    /// that is not yet in a batch. For a release or restart, which discard entries that a checkpoint covers, it is the last entry
+    /// that is no longer needed.
     /// </summary>
     public LogPosition Position { get; set; }
 
     /// <summary>
-    /// Gets the vote floor to record with a restart: the end of the log that is being abandoned, or zero if there is none. See
+    /// Gets the end of the log that a restart from a received checkpoint abandons, or zero if there is none. Until its log
+    /// reaches this position again, the node must not campaign or vote for a candidate whose log is behind it. See
     /// <c>RecoveredShard.VoteFloor</c>.
     /// </summary>
     public LogPosition Floor { get; init; }

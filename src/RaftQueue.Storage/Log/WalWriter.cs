@@ -13,20 +13,22 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private readonly BatchBuilder _builder = new(logs.Length);
     private readonly Queue<WalOperation> _pending = new();
 
-    // The state of each shard after the batches written so far. The next batch records it.
+    // The state of each shard's log (such as where it starts and ends) after the batches written so far. The next batch stores it
+    // in its header.
     private readonly ShardRow[] _rows = [.. log.Shards.Select(shard => shard.Row)];
     private readonly SegmentUse[] _use = [.. log.Shards.Select(shard => UseOf(shard.Slots))];
     private readonly bool[] _touched = new bool[logs.Length];
 
-    // The index up to which each shard has released its entries, as written and as synced. Only synced releases allow segments to
-    // be recycled.
+    // The index up to which each shard has released its entries because a checkpoint covers them: as written to the log, and as
+    // synced to disk. Segments may be recycled only after the release is synced.
     private readonly LogIndex[] _writtenReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly LogIndex[] _syncedReleases = [.. log.Shards.Select(shard => shard.Row.Released.Index)];
     private readonly long[] _durable = [.. log.Shards.Select(shard => shard.Row.Last.Index.Value)];
     private readonly int[] _pinned = new int[logs.Length];
 
-    // Space kept free at the end of a segment for sync marks (see WriteMark), so that a release can become durable when the disk
-    // is otherwise full. It also covers the two marks that recovery writes.
+    // Space kept free at the end of a segment for sync marks, which are batches without entries (see WriteMark). Even on a full
+    // disk, a mark can then record that entries are no longer needed, so that their segments can be recycled. The space also
+    // covers the two marks that recovery writes.
     private readonly long _markReserve = Math.Max(
         4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)),
         segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes
@@ -43,12 +45,16 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public bool IsSynced => _syncedTo == _end;
 
-    /// <summary>Gets whether entries were written or released since the last sync mark; see <see cref="WriteMark"/>.</summary>
+    /// <summary>
+    /// Gets whether entries were written, or discarded after a checkpoint, since the last sync mark. A sync mark is an empty
+    /// batch that records how far the log was synced; see <see cref="WriteMark"/>.
+    /// </summary>
     public bool NeedsMark { get; private set; }
 
     /// <summary>
-    /// Gets whether the log ends with a sync mark (see <see cref="WriteMark"/>), so that recovery would report an unreadable
-    /// entry as corruption instead of mistaking it for an interrupted write.
+    /// Gets whether the log ends with a sync mark, an empty batch that records how far the log was synced (see
+    /// <see cref="WriteMark"/>). If so, recovery would report an unreadable entry as corruption instead of mistaking it for an
+    /// interrupted write.
     /// </summary>
     public bool IsMarked { get; private set; }
 
@@ -64,15 +70,16 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public void Add(WalOperation operation)
     {
-        // A release of entries that are already written bypasses the queue, because it may free the space that the queued entries
-        // are waiting for.
+        // A release discards entries that a checkpoint covers. If they are already written, it bypasses the queue, because it may
+        // free the space that the queued entries are waiting for.
         if (operation.Kind == WalOperationKind.Release && operation.Position.Index <= _rows[operation.Shard.Value].Last.Index)
         {
             ApplyRelease(operation);
             return;
         }
 
-        // Set the vote floor now, before the restart is added to a batch, so that both become durable in the same batch.
+        // A restart from a received checkpoint may abandon entries. The old end of the log (the vote floor) then restricts this
+        // node's votes. Set it before the restart is added to a batch, so that both become durable in the same batch.
         ref ShardRow row = ref _rows[operation.Shard.Value];
         if (!row.Floor.IsUpToDateWith(operation.Floor))
             row = row with { Floor = operation.Floor };
@@ -103,7 +110,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         return true;
     }
 
-    /// <summary>Gets whether there is a release that no batch has recorded yet. Recording it may free segments.</summary>
+    /// <summary>
+    /// Gets whether a shard has discarded entries that a checkpoint covers, and no batch has recorded this yet. Recording it may
+    /// free segments.
+    /// </summary>
     public bool HasUnwrittenRelease
     {
         get
@@ -119,9 +129,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>
-    /// Writes and syncs a sync mark: a batch without entries, which records the latest releases and proves to recovery how far
-    /// the log was synced. Returns false if there is no space. A mark may use the reserved space at the end of a segment only if
-    /// it records a new release.
+    /// Writes and syncs a sync mark: a batch without entries, which records up to where each shard has discarded its entries and
+    /// proves to recovery how far the log was synced. Returns false if there is no space. A mark may use the reserved space at
+    /// the end of a segment only if it records newly discarded entries.
     /// </summary>
     public bool WriteMark()
     {
@@ -151,7 +161,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         listener?.EndOfBatch();
     }
 
-    /// <summary>Recycles the segments that no shard needs according to the durable releases.</summary>
+    /// <summary>
+    /// Recycles the segments that no shard needs any more. A shard releases entries once a checkpoint covers them, but they still
+    /// count as needed until that release has been synced to disk.
+    /// </summary>
     public void Trim()
     {
         if (!IsSynced)
@@ -200,8 +213,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     }
 
     /// <summary>
-    /// Dequeues and applies the releases at the front of the queue. They need no record of their own, because the next batch's
-    /// shard rows carry them. Returns whether any operations remain.
+    /// Dequeues and applies the releases (requests to discard entries that a checkpoint covers) at the front of the queue. They
+    /// need no record of their own, because the next batch header stores where each shard's log starts. Returns whether any
+    /// operations remain.
     /// </summary>
     private bool TakeReleases()
     {

@@ -65,8 +65,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     }
 
     /// <summary>
-    /// Gets the body of a separate loop that prepares segments; see <see cref="Attach"/>. If that loop is not run, the log
-    /// creates segments on demand.
+    /// Gets the background task that preallocates zero-filled segment files. It runs as a separate loop; see
+    /// <see cref="Attach"/>. If it is not run, the log creates segments on demand.
     /// </summary>
     public ILoopBody Preparation { get; }
 
@@ -309,8 +309,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         long now = _clock.MonotonicMicroseconds;
         long next = _writer.IsSynced ? ILoopBody.Never : SyncWhenDue(now);
 
-        // If the pending operations found no disk space, making the latest releases durable with a sync mark may free a segment
-        // for them.
+        // If the pending operations found no disk space, write an empty batch that durably records which entries are no longer
+        // needed. This may free a segment for those operations.
         bool again = wrote || (_writer.HasPending && _writer.HasUnwrittenRelease && _writer.WriteMark());
         _writer.Trim();
         if (_writer.HasPending)

@@ -22,8 +22,9 @@ internal sealed class ReplayedShard
     public EntrySlots Slots { get; private set; } = new();
 
     /// <summary>
-    /// Gets the vote floor (see <c>RecoveredShard.VoteFloor</c>): where the log ended before entries were lost, in this recovery
-    /// or an earlier one. It is zero if no entries are missing.
+    /// Gets where the log ended before entries were lost, in this recovery or an earlier one, or zero if no entries are missing.
+    /// Until its log reaches this position again, the node must not campaign or vote for a candidate whose log is behind it. See
+    /// <c>RecoveredShard.VoteFloor</c>.
     /// </summary>
     public LogPosition Floor { get; private set; }
 
@@ -87,8 +88,8 @@ internal sealed class ReplayedShard
     }
 
     /// <summary>
-    /// Completes the replay by setting <see cref="Slots"/> to the usable entries and, if any are missing, setting
-    /// <see cref="IsCorrupt"/> and <see cref="Floor"/>.
+    /// Completes the replay by setting <see cref="Slots"/> to the usable entries. If any are missing, it also sets
+    /// <see cref="IsCorrupt"/> and records in <see cref="Floor"/> where the log ended before the loss.
     /// </summary>
     public void Finish()
     {

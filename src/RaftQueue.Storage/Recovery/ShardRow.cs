@@ -31,7 +31,8 @@ internal readonly record struct ShardRow(LogPosition Released, LogPosition Last,
     }
 
     /// <summary>
-    /// Returns the row for a log that now ends at <paramref name="last"/>. The floor is cleared if the log has reached it.
+    /// Returns the shard's state for a log that now ends at <paramref name="last"/>. <c>Floor</c>, the position at which the log
+    /// ended before it lost entries, is cleared if the log has reached it again.
     /// </summary>
     public ShardRow EndingAt(LogPosition last) => this with { Last = last, Floor = last.IsUpToDateWith(Floor) ? default : Floor };
 }

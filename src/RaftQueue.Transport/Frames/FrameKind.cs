@@ -13,10 +13,16 @@ public enum FrameKind : byte
     /// </summary>
     HelloReply,
 
-    /// <summary>Requests a <see cref="Transport.BootstrapResponse"/>. It has no payload.</summary>
+    /// <summary>
+    /// Asks whether the peer has ever stored anything, so that a starting node can decide whether the cluster is new. It has no
+    /// payload, and the reply is a <see cref="Transport.BootstrapResponse"/>.
+    /// </summary>
     BootstrapRequest,
 
-    /// <summary>A <see cref="Transport.BootstrapResponse"/>.</summary>
+    /// <summary>
+    /// A <see cref="Transport.BootstrapResponse"/>, which reports whether the sender has ever stored anything. A starting node
+    /// uses it to decide whether the cluster is new.
+    /// </summary>
     BootstrapResponse,
 
     /// <summary>Checks whether the remote process is alive. It has no payload.</summary>
@@ -33,18 +39,25 @@ public enum FrameKind : byte
     /// </summary>
     Forward = 20,
 
-    /// <summary>Asks the peer to open its newest checkpoint of a shard for reading. Transfer connections only.</summary>
+    /// <summary>
+    /// Asks the peer to open its newest checkpoint of a shard for reading. Sent only on connections dedicated to a checkpoint
+    /// transfer.
+    /// </summary>
     TransferRequest = 30,
 
     /// <summary>
-    /// The response to a transfer request, with the checkpoint's metadata if one is available. Transfer connections only.
+    /// The response to <c>TransferRequest</c>, with the checkpoint's metadata if one is available. Sent only on connections
+    /// dedicated to a checkpoint transfer.
     /// </summary>
     TransferHead = 31,
 
-    /// <summary>Requests pages of the open checkpoint. Transfer connections only.</summary>
+    /// <summary>
+    /// Requests pages of the checkpoint that <c>TransferRequest</c> opened. Sent only on connections dedicated to a checkpoint
+    /// transfer.
+    /// </summary>
     PageRequest = 32,
 
-    /// <summary>Carries the requested pages. Transfer connections only.</summary>
+    /// <summary>Carries the requested checkpoint pages. Sent only on connections dedicated to a checkpoint transfer.</summary>
     PageResponse = 33,
 
     /// <summary>The last frame before a deliberate close. It carries the reason.</summary>

@@ -14,7 +14,8 @@ public sealed class MessageJoiner
     public const int LengthPrefix = sizeof(uint);
 
     /// <summary>
-    /// The space left in the array before a reassembled message, so that a large command can be turned into a log entry in place.
+    /// The number of bytes left free in the array before a reassembled message. A log entry header fits there, so that a large
+    /// command can become a log entry without being copied.
     /// </summary>
     public const int Headroom = EntryHeader.Size;
 

@@ -15,10 +15,15 @@ internal sealed class SendLane(long maxBytes)
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>Gets the last chunk, which may still have space, or null if the lane does not end with a chunk.</summary>
+    /// <summary>
+    /// Gets the last queued buffer of frames, to which more frames may be appended if it has space. Null if nothing is queued or
+    /// the last item is a message that still has to be fragmented.
+    /// </summary>
     public SendChunk? Tail { get; private set; }
 
-    /// <summary>Adds a chunk that the caller will fill. The caller must update <see cref="Bytes"/>.</summary>
+    /// <summary>
+    /// Queues a buffer that the caller will fill with frames. The caller must add their size to <see cref="Bytes"/>.
+    /// </summary>
     public void Add(SendChunk chunk)
     {
         _waiting.Enqueue((chunk, null));
@@ -32,7 +37,10 @@ internal sealed class SendLane(long maxBytes)
         Bytes += framedBytes;
     }
 
-    /// <summary>Dequeues the next chunk, or returns null if a long message is next.</summary>
+    /// <summary>
+    /// Dequeues the next buffer of frames. Returns null if the next item is a message that is longer than a frame and still has
+    /// to be fragmented.
+    /// </summary>
     public SendChunk? TakeChunk()
     {
         if (_waiting.Peek().Chunk is not { } chunk)

@@ -67,7 +67,8 @@ public sealed class SendQueue(long maxBulkBytes, long maxUrgentBytes) : IDisposa
         lock (_lock)
         {
             SendLane lane = urgent ? _urgent : _bulk;
-            // Goodbye is accepted even if the lane is full, because it is small and is sent only once.
+            // A Goodbye frame, which announces a deliberate close, is accepted even if the queue is full, because it is small and
+            // is sent only once.
             bool full = lane.Bytes + FramedBytes(length) > lane.MaxBytes && kind != FrameKind.Goodbye;
             if (_closed || full)
                 return false;

@@ -8,8 +8,8 @@ namespace RaftQueue.Transport;
 
 /// <summary>
 /// A node's report of whether it has ever stored anything, which a starting node uses to decide whether the cluster is new
-/// (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report that they are blank, with the same
-/// ClusterId, Shards and members.
+/// (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report that they have never stored
+/// anything, and have the same cluster id, shard count and members.
 /// </summary>
 [MessagePackObject]
 public sealed record BootstrapResponse : IControlMessage
@@ -35,8 +35,8 @@ public sealed record BootstrapResponse : IControlMessage
     public required IReadOnlyList<bool> BlankShards { get; init; }
 
     /// <summary>
-    /// Gets, for each of the <see cref="Shards"/> shards, the root hash of the backup state that a blank shard starts from, or 0
-    /// for an empty state. The list is empty if no shard starts from a backup.
+    /// Gets, for each of the <see cref="Shards"/> shards, the root hash of the restored backup that the shard starts from while
+    /// it has no log, or 0 if it starts empty. The list is empty if no shard starts from a backup.
     /// </summary>
     [Key(5)]
     public IReadOnlyList<ulong> States { get; init; } = [];

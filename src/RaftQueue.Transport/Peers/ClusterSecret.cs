@@ -11,7 +11,10 @@ namespace RaftQueue.Transport;
 /// <param name="previous">A second secret that is also accepted during a rolling rotation, or null.</param>
 public sealed class ClusterSecret(string secret, string? previous = null)
 {
-    /// <summary>The size of a proof, which has one HMAC for the current secret and one for the previous secret.</summary>
+    /// <summary>
+    /// The size of the value with which a node proves that it knows the cluster secret: one HMAC for the current secret and one
+    /// for the previous secret.
+    /// </summary>
     internal const int ProofBytes = 2 * HMACSHA256.HashSizeInBytes;
 
     private readonly byte[][] _keys = [Encoding.UTF8.GetBytes(secret), Encoding.UTF8.GetBytes(previous ?? secret)];

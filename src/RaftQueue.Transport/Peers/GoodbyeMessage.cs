@@ -2,7 +2,9 @@ using MessagePack;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The payload of a Goodbye frame.</summary>
+/// <summary>
+/// The payload of a Goodbye frame, which is the last frame before a deliberate close and gives the reason for it.
+/// </summary>
 [MessagePackObject]
 internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Why, [property: Key(1)] string Reason)
     : IControlMessage

@@ -56,7 +56,7 @@ public sealed record Handshake : IControlMessage
 
     /// <summary>
     /// Gets whether the sender is not a member of any shard according to its own state. This is the case at a node's first start,
-    /// and for a wiped node that has not yet replaced its previous incarnation in the membership.
+    /// and for a wiped node until the membership lists its new data directory instead of the old one.
     /// </summary>
     [Key(12)]
     public bool Blank { get; init; }

@@ -10,8 +10,8 @@ namespace RaftQueue.Transport;
 public interface IPeerHandler
 {
     /// <summary>
-    /// Called when the handshake is complete. <see cref="Handshake.Incarnation"/> may be unknown to the cluster if the node was
-    /// wiped.
+    /// Called when the handshake is complete. If the peer was wiped, the id of its data directory
+    /// (<see cref="Handshake.Incarnation"/>) may be unknown to the cluster.
     /// </summary>
     void Connected(NodeId peer, Handshake theirs);
 
@@ -35,8 +35,8 @@ public interface IPeerHandler
     void AlreadyRunning(NodeId node, string reason);
 
     /// <summary>
-    /// Called when a node of this cluster that is not a peer dialed in and was rejected. It retries soon, and is admitted once
-    /// <see cref="IPeerNetwork.UpdatePeers"/> has added it.
+    /// Called when a node with this cluster's id connected and was rejected because it is not in this node's list of peers. That
+    /// node retries soon, and is admitted once <see cref="IPeerNetwork.UpdatePeers"/> has added it.
     /// </summary>
     void UnknownPeerDialed(Handshake theirs);
 
@@ -53,7 +53,8 @@ public interface IPeerHandler
     void EndOfBatch() { }
 
     /// <summary>
-    /// Returns this node's response to a <see cref="FrameKind.BootstrapRequest"/>, which the network then sends.
+    /// Returns this node's response to a <see cref="FrameKind.BootstrapRequest"/>, in which a starting peer asks whether this
+    /// node has ever stored anything. The network then sends the response.
     /// </summary>
     BootstrapResponse RespondToBootstrap();
 

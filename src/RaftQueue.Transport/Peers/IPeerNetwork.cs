@@ -12,12 +12,12 @@ public interface IPeerNetwork : IAsyncDisposable
 
     /// <summary>
     /// Queues a message consisting of a copy of <paramref name="payload"/> followed by <paramref name="rest"/>. The latter is
-    /// retained and must not be modified afterwards, which avoids copying a large entry for every peer. Messages in one lane
-    /// arrive in order. If the connection breaks, all messages from some point on are lost.
+    /// retained and must not be modified afterwards, which avoids copying a large entry for every peer. Messages of the same
+    /// priority (urgent or bulk) arrive in order. If the connection breaks, all messages from some point on are lost.
     /// </summary>
     /// <returns>
-    /// False, and the message is dropped, if there is no connection, the lane is full (32 MiB bulk, 4 MiB urgent), or the message
-    /// exceeds <see cref="FrameHeader.MaxMessageBytes"/>.
+    /// False, and the message is dropped, if there is no connection, the queue for its priority is full (32 MiB bulk, 4 MiB
+    /// urgent), or the message exceeds <see cref="FrameHeader.MaxMessageBytes"/>.
     /// </returns>
     bool Send(
         NodeId to,

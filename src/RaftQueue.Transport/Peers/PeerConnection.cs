@@ -196,8 +196,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     internal void Abort() => socket.Dispose();
 
     /// <summary>
-    /// Runs the read and write loops until both have ended. The link is notified as soon as the read loop sees the connection
-    /// end. Exceptions other than I/O errors are bugs and are propagated.
+    /// Runs the read and write loops until both have ended. <c>link</c>, which manages the connection to this peer, is notified
+    /// as soon as the read loop sees the connection end. Exceptions other than I/O errors are bugs and are propagated.
     /// </summary>
     internal async Task RunAsync(PeerLink link)
     {

@@ -10,8 +10,8 @@ internal static class PeerConnector
     private const int MaxPollDelayMs = 10;
 
     /// <summary>
-    /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The timeouts are applied to
-    /// <paramref name="limit"/>.
+    /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The connect and handshake timeouts are enforced
+    /// by cancelling <paramref name="limit"/>.
     /// </summary>
     public static async Task<PeerConnection> ConnectAsync(
         NodeId peer,
@@ -110,7 +110,8 @@ internal static class PeerConnector
     }
 
     /// <summary>
-    /// Returns whether the connect has succeeded or failed. Windows reports a failure only through the error set.
+    /// Returns whether the connection attempt has finished, successfully or not. On Windows a failed attempt does not make the
+    /// socket writable, so the socket is also polled for errors.
     /// </summary>
     private static bool IsConnectComplete(Socket socket) =>
         socket.Poll(TimeSpan.Zero, SelectMode.SelectWrite)

@@ -336,8 +336,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         switch (response.Cause)
         {
             case GoodbyeMessage.Cause.AlreadyRunning:
-                // If this process was connected before, it ignores the first report that another process has its node id. That
-                // leaves time for the other process to be rejected by another node, so that they do not both exit.
+                // The peer reports that another process has this node's id. If this process was connected before, it ignores the
+                // first such report instead of exiting. That leaves time for another node to reject the other process, so that
+                // the two processes do not both exit.
                 bool waits;
                 lock (_gate)
                     (waits, _waitsForRival) = (_waitsForRival, false);

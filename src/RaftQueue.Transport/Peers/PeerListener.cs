@@ -6,8 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>
-/// Accepts inbound connections up to a limit, performs the handshake, and passes each connection to its peer link or to the
-/// transfer server.
+/// Accepts inbound connections up to a limit and performs the handshake. It then passes each connection to that peer's
+/// <c>PeerLink</c> or, if the connection requests a checkpoint, to <c>TransferServer</c>.
 /// </summary>
 internal sealed class PeerListener(TransportOptions options) : IDisposable
 {
@@ -35,7 +35,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         _accepting = Task.Run(() => AcceptAsync(handler, find, source));
 
     /// <summary>
-    /// Stops accepting connections and ends those that do not belong to a peer link. Completes when all connections have ended.
+    /// Stops accepting connections and ends those that have not been passed to a <c>PeerLink</c>, such as checkpoint transfers.
+    /// Completes when all connections have ended.
     /// </summary>
     public async Task StopAsync()
     {

@@ -121,8 +121,9 @@ public sealed class TcpPeerNetwork : IPeerNetwork
     }
 
     /// <summary>
-    /// Starts and stops links to match the list from <see cref="UpdatePeers"/>. If a peer is added again while its old link is
-    /// still closing, the new link starts after the old one has closed.
+    /// Starts and stops the <c>PeerLink</c> objects, each of which maintains the connection to one peer, to match the list from
+    /// <see cref="UpdatePeers"/>. If a peer is added again while its old link is still closing, the new link starts after the old
+    /// one has closed.
     /// </summary>
     private void Reconcile()
     {

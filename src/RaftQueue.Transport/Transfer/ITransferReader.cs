@@ -12,9 +12,9 @@ public interface ITransferReader : IDisposable
     ReadOnlyMemory<byte> InfoBytes { get; }
 
     /// <summary>
-    /// Writes the named pages contiguously into <paramref name="contents"/> and reports for each name whether it was found.
-    /// Returns false if the checkpoint is no longer retained, in which case the receiver opens a newer one. May block on disk
-    /// I/O.
+    /// Writes the checkpoint pages that <c>names</c> identifies contiguously into <paramref name="contents"/>, and reports in
+    /// <c>found</c> whether each one exists. Returns false if the checkpoint is no longer retained, in which case the receiver
+    /// opens a newer one. May block on disk I/O.
     /// </summary>
     bool TryRead(ReadOnlySpan<PageName> names, Span<bool> found, Span<byte> contents, out int written);
 }

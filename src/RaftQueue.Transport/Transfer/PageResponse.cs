@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>The response to a <see cref="PageRequest"/>.</summary>
-/// <param name="Found">Whether each name was found. Empty if the checkpoint is no longer retained.</param>
+/// <param name="Found">Whether each requested page was found. Empty if the checkpoint is no longer retained.</param>
 /// <param name="Contents">The pages that were found, concatenated.</param>
 [MessagePackObject]
 internal sealed record PageResponse(
@@ -24,8 +24,8 @@ internal sealed record PageResponse(
     public bool IsValid() => Contents.Length <= TransferLimits.MaxContentBytes;
 
     /// <summary>
-    /// Converts this response to a <see cref="TransferReadResult"/>. Returns null if its page count or size does not match the
-    /// requested names.
+    /// Converts this response to a <see cref="TransferReadResult"/>. Returns null if the response is invalid, because its page
+    /// count or size does not match the pages requested in <c>names</c>.
     /// </summary>
     public TransferReadResult? ToResult(PageName[] names)
     {

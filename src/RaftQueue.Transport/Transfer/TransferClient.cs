@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>Dials a peer for one transfer, with the same handshake as any other connection.</summary>
+/// <summary>Dials a peer to fetch one checkpoint, with the same handshake as any other connection.</summary>
 /// <param name="find">Returns the address of a member, or null for a node that is not a member.</param>
 internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<NodeId, Handshake> ourHandshake)
     : ITransferClient

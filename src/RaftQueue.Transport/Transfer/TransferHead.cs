@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>The response to a <see cref="TransferRequest"/>: <c>[ outcome, info bin ]</c>.</summary>
+/// <summary>
+/// The response to a <see cref="TransferRequest"/>: whether a checkpoint was opened and, if so, its metadata. It is encoded as
+/// the MessagePack array <c>[ outcome, info bin ]</c>.
+/// </summary>
 [MessagePackObject]
 internal sealed record TransferHead([property: Key(0)] TransferOutcome Outcome, [property: Key(1)] ReadOnlyMemory<byte> Info)
     : IControlMessage

@@ -30,7 +30,9 @@ internal sealed record BenchOptions
 
     public int Connections { get; init; }
 
-    /// <summary>Gets the number of jobs per request. With 1, jobs are sent without the batch envelope.</summary>
+    /// <summary>
+    /// Gets the number of jobs per request. With 1, each job is sent as a single-job request instead of as a batch of one.
+    /// </summary>
     public int Batch { get; init; }
 
     /// <summary>

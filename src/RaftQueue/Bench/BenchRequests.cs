@@ -38,7 +38,7 @@ internal sealed class BenchRequests
     /// <summary>Gets a lease request that waits briefly if no job is ready.</summary>
     public byte[] LeaseWaiting { get; }
 
-    /// <summary>Gets a lease request that takes the next scheduled jobs if none are due.</summary>
+    /// <summary>Gets a lease request that, if no job is due, leases the next scheduled jobs before their due time.</summary>
     public byte[] LeaseAhead { get; }
 
     /// <summary>Returns an enqueue request for one batch, with new random delays if delays are configured.</summary>
@@ -74,7 +74,9 @@ internal sealed class BenchRequests
         return jobs == 0 ? null : Post($"/v1/leases/{verb}", body.Append("]}").ToString());
     }
 
-    /// <summary>Counts the tokens with status <c>ok</c> in an ack or reschedule response.</summary>
+    /// <summary>
+    /// Counts the jobs that were successfully acknowledged or rescheduled, which have the status <c>ok</c> in the response.
+    /// </summary>
     public static int Finished(ReadOnlySpan<byte> reply) => reply.Count("\"status\":\"ok\""u8);
 
     private byte[] EnqueueRequest(Random? delays)

@@ -131,7 +131,8 @@ internal sealed class DevCluster(DevFiles files, bool restart)
         if (ClientSettings.DefaultServers.StartsWith(files.Http(1).ToString().TrimEnd('/'), StringComparison.Ordinal))
             return;
 
-        // With non-default ports, other commands would connect to a different local cluster or to none.
+        // The cluster uses non-default ports, so print how to select it. Otherwise other `raftqueue` commands would connect to a
+        // different local cluster or to none.
         string servers = string.Join(
             ',',
             Enumerable.Range(1, files.Nodes).Select(node => files.Http(node).ToString().TrimEnd('/'))

@@ -19,7 +19,8 @@ internal static class QueueNames
     {
         foreach (Argument argument in command.Arguments.Where(argument => argument.Name == "QUEUE"))
         {
-            argument.HelpName ??= argument.Name; // otherwise the help page would fetch and list the queue names
+            // without an explicit help name, the help page would fetch the queue names and list them as the allowed values
+            argument.HelpName ??= argument.Name;
             argument.CompletionSources.Add(Complete);
             argument.Validators.Add(RefuseOptions);
         }

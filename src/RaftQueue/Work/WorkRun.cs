@@ -98,9 +98,9 @@ internal sealed class WorkRun(
     }
 
     /// <summary>
-    /// Attaches the follow-up jobs that the command wrote to the job's run. The jobs for a dead job are read even after a
-    /// success, because the worker chooses between the two lists by the outcome that it finally reports. An invalid file fails
-    /// the attempt.
+    /// Attaches the follow-up jobs that the command wrote to the job's run. The follow-ups for the case that the job becomes dead
+    /// are read even after a success, because the worker chooses between the success and failure lists by the outcome that it
+    /// finally reports. An invalid file fails the attempt.
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {

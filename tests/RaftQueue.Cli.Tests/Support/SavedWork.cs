@@ -52,7 +52,10 @@ internal sealed class SavedWork
         return work;
     }
 
-    /// <summary>Watches events after the backup was taken and records the last event id.</summary>
+    /// <summary>
+    /// Watches a queue's job events after the backup was taken and records the last event id, so that a watch can later be
+    /// resumed from it on the restored cluster.
+    /// </summary>
     public async Task WatchAsync(RaftQueueClient client)
     {
         await using IAsyncEnumerator<JobEvent> events = client.WatchAsync("watched").GetAsyncEnumerator();

@@ -3,9 +3,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus.Tests.Support;
 
 /// <summary>
-/// Checks Raft's safety properties (Raft thesis, figure 3.2) from outside the cores: at most one leader per term, log matching,
-/// leader completeness, committed entries never change, one vote per term and incarnation, and nothing is acknowledged before it
-/// is durable.
+/// Checks Raft's safety properties (Raft thesis, figure 3.2) by observing the nodes from outside: at most one leader per term,
+/// log matching, leader completeness, committed entries never change, and nothing is acknowledged before it is durable. A node
+/// also votes only once per term, unless its disk was wiped.
 /// </summary>
 internal sealed class SafetyChecks(ISimWorld cluster)
 {
@@ -125,8 +125,8 @@ internal sealed class SafetyChecks(ISimWorld cluster)
             return;
         }
 
-        // A leader may commit and step down before its effects are drained. A follower only learns of entries that a leader has
-        // committed.
+        // Accept any node that has been a leader, because a leader may commit and step down before this check runs. A follower
+        // only learns of entries that a leader has already committed.
         Assert.True(
             at == HighestCommitted.Next && _leaders.ContainsValue(node.Info.Incarnation),
             "only a leader may commit a new entry"

@@ -342,7 +342,10 @@ internal sealed class SimCluster : ISimWorld
         node.Wipe(new Incarnation(++_incarnations));
     }
 
-    /// <summary>Reports each peer's incarnation to the leaders, as the connection handshake would.</summary>
+    /// <summary>
+    /// Reports each peer's incarnation (the id of its data directory, which changes when the disk is wiped) to the leaders, as
+    /// the connection handshake would.
+    /// </summary>
     private void ReportIncarnations()
     {
         foreach (SimNode leader in Nodes.Where(node => node.Core is { Role: Role.Leader }))

@@ -103,7 +103,8 @@ internal sealed class SimDisk : IStoredLog
     }
 
     /// <summary>
-    /// Makes the oldest writes durable. Like the write-ahead log, it reports only the last hard state and the last log position.
+    /// Makes the given number of oldest pending writes durable. Like the real write-ahead log, it returns only the last hard
+    /// state and the last log position among them, each null if there was none.
     /// </summary>
     public (HardState? State, (LogIndex Index, Term Term)? Log) Sync(int writes)
     {

@@ -66,7 +66,10 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Disk.Crash(cluster.Random);
     }
 
-    /// <summary>Deletes the data directory and starts an empty node with a new incarnation.</summary>
+    /// <summary>
+    /// Deletes the data directory and starts an empty node with a new incarnation, the id that distinguishes it from the node
+    /// before the wipe.
+    /// </summary>
     public void Wipe(Incarnation fresh)
     {
         cluster.Trace?.Invoke($"wipe {Id}");
@@ -107,7 +110,9 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         return core.Propose(entry, cluster.NowMs, awaitedElsewhere) == ProposeResult.Accepted;
     }
 
-    /// <summary>Takes a checkpoint of the entries that are committed and locally durable, and releases older entries.</summary>
+    /// <summary>
+    /// Takes a checkpoint of the entries that are committed and locally durable, and discards older entries from the log.
+    /// </summary>
     public void TakeCheckpoint()
     {
         if (Core is not { } core)
@@ -143,7 +148,10 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
         Drain();
     }
 
-    /// <summary>Processes the core's effects, as the replica loop does after a batch of inputs.</summary>
+    /// <summary>
+    /// Carries out the actions that the Raft core has requested, such as disk writes and messages, as a real node does after each
+    /// batch of inputs.
+    /// </summary>
     public void Drain()
     {
         if (Core is not { } core)

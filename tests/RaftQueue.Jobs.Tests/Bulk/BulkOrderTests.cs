@@ -60,7 +60,10 @@ public sealed class BulkOrderTests : IDisposable
         AssertRunsInOrder(_shard, target);
     }
 
-    /// <summary>The leader sends many messages at once, and any of them can be lost or overtaken.</summary>
+    /// <summary>
+    /// The leader sends many moved jobs to the other shard at once, one per message, and any message can be lost or overtaken.
+    /// The jobs must still arrive in order.
+    /// </summary>
     [Fact]
     public void MovedJobsArriveInAnotherShardInOrderHoweverMessagesAreReordered()
     {

@@ -7,7 +7,8 @@ namespace RaftQueue.Jobs.Tests.Bulk;
 internal static class BulkShard
 {
     /// <summary>
-    /// Creates shard 0 of two. An entry changes <paramref name="jobsPerEntry"/> jobs, so that operations span many entries.
+    /// Creates shard 0 of a two-shard cluster. Bulk operations change only <paramref name="jobsPerEntry"/> jobs per log entry, so
+    /// that they span many entries.
     /// </summary>
     public static Shard Create(int jobsPerEntry)
     {
@@ -56,7 +57,7 @@ internal static class BulkShard
     public static bool IsDone(this Shard shard, OperationId operation) =>
         shard.Replica.Operation(operation)!.StartsWith("done", StringComparison.Ordinal);
 
-    /// <summary>Applies ticks until no work is due, as a leader does.</summary>
+    /// <summary>Applies tick commands, which only trigger due work, until no work is due, as a leader does.</summary>
     public static void FinishOperations(this Shard shard)
     {
         for (int entries = 0; shard.Store.HasDueWork; entries++)

@@ -55,8 +55,8 @@ public sealed class BulkSharingTests : IDisposable
         for (; !_shard.IsDone(purge); processingEntries++)
             _shard.Advance(0);
 
-        // Selecting and processing both access pages at random, so selecting in larger batches would delay every other command in
-        // the same entry.
+        // A purge first selects its jobs and then deletes them. Both phases access pages at random, so selecting far more jobs
+        // per log entry would delay every other command in that entry.
         Assert.InRange(scanningEntries, processingEntries / 2, processingEntries);
     }
 

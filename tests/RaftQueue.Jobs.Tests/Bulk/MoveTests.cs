@@ -39,12 +39,13 @@ public sealed class MoveTests : IDisposable
 
         Assert.Equal($"{to} [1,2,0,0,0,0,0] oldest 1000000 totals 3/0/0", _shard.Replica.Queue(to));
         _shard.Enqueue(to, new PlainJob { Key = "k" });
-        // The copy does not hold the unique key.
+        // The new job that the move created does not hold the unique key, so an enqueue with that key adds another job.
         Assert.StartsWith($"{to} [1,3,", _shard.Replica.Queue(to), StringComparison.Ordinal);
     }
 
     /// <summary>
-    /// The message enters the shard's outbox immediately, and the old job records its destination once delivery is confirmed.
+    /// A job that moves to another shard is queued immediately as a message to that shard. The old job records the new job's id
+    /// once delivery is confirmed.
     /// </summary>
     [Fact]
     public void AJobGoesToAnotherShardOnce()

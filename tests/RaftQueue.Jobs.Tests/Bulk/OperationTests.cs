@@ -22,7 +22,7 @@ public sealed class OperationTests : IDisposable
 
         int entries = RunToTheEnd();
         Assert.Equal("done 3998/3998/0", _shard.Replica.Operation(purge));
-        Assert.InRange(entries, 24, 28); // an entry selects 333 jobs or processes 250
+        Assert.InRange(entries, 24, 28); // each log entry either selects 333 jobs for the purge or deletes 250
         Assert.Equal("q [1,0,2,0,0,0,0] oldest  totals 4001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Scheduled", _shard.Text(later), StringComparison.Ordinal);
         Assert.Equal(
@@ -129,7 +129,8 @@ public sealed class OperationTests : IDisposable
         OperationId cancel = Begin(BulkAction.Cancel, new ModelFilter { Queue = "q" });
         JobId later = _shard.Enqueue("q", new PlainJob())[0];
         Assert.StartsWith("running", _shard.Replica.Operation(cancel), StringComparison.Ordinal);
-        Assert.InRange(RunToTheEnd(), 11, 14); // an entry selects 333 jobs or processes 250
+        // each log entry either selects 333 jobs for the bulk cancel or processes 250
+        Assert.InRange(RunToTheEnd(), 11, 14);
         Assert.Equal("done 2000/1999/1", _shard.Replica.Operation(cancel));
         Assert.Equal("q [0,1,2,0,0,1998,0] oldest 1000000 totals 2001/0/0", _shard.Replica.Queue("q"));
         Assert.Contains("State = Ready", _shard.Text(later), StringComparison.Ordinal);
@@ -253,7 +254,9 @@ public sealed class OperationTests : IDisposable
         return ResultText.OperationOf(CommandType.Bulk, Assert.Single(_shard.Replica.Results()))!.Value;
     }
 
-    /// <summary>Applies ticks while work is due, as a leader does, and returns the number of ticks.</summary>
+    /// <summary>
+    /// Applies tick commands, which only trigger due work, until no work is due, as a leader does. Returns the number of ticks.
+    /// </summary>
     private int RunToTheEnd()
     {
         int entries = 0;

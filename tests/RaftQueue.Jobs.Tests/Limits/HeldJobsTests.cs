@@ -3,7 +3,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Limits;
 
 /// <summary>
-/// A queue reports the jobs that limits hold back, both in the age of its oldest ready job and in <c>heldBy</c>.
+/// Jobs that limits hold back still count towards the age of a queue's oldest ready job, and the queue's <c>heldBy</c> field
+/// names the limits that are exhausted.
 /// </summary>
 public sealed class HeldJobsTests : IDisposable
 {

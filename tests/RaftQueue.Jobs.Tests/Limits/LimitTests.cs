@@ -94,8 +94,8 @@ public sealed class LimitTests : IDisposable
     }
 
     /// <summary>
-    /// Extending an expired lease makes the job leased again, so it needs capacity under the concurrency limit. Other late
-    /// commands end the lease and need none.
+    /// Extending an expired lease makes the job leased again, so it needs capacity under the concurrency limit. Other commands on
+    /// an expired lease, such as an ack, end the lease and need none.
     /// </summary>
     [Fact]
     public void ALateExtendNeedsAFreeSlot()
@@ -162,7 +162,10 @@ public sealed class LimitTests : IDisposable
         Assert.Equal(burst ?? Math.Max(1, permits / 10), largestBurst);
     }
 
-    /// <summary>Earlier starts count even if the rate limit was off or had a shorter window at the time.</summary>
+    /// <summary>
+    /// Jobs that started before a rate limit was set count towards it, even if the queue had no rate limit or one with a shorter
+    /// window at the time.
+    /// </summary>
     [Fact]
     public void JobsStartedBeforeARateWasSetCountTowardIt()
     {
@@ -184,7 +187,8 @@ public sealed class LimitTests : IDisposable
     }
 
     /// <summary>
-    /// Sets a daily limit on a queue that has run at half that rate for weeks. Starts older than a day must barely count.
+    /// Sets a daily rate limit on a queue that has run at half that rate for weeks. Jobs that started more than a day ago must
+    /// barely count towards the limit, or the queue would stall.
     /// </summary>
     [Fact]
     public void ALongWindowDoesNotStallAQueueThatWasWithinTheRate()

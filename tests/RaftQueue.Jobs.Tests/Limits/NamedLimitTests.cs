@@ -339,7 +339,8 @@ public sealed class NamedLimitTests : IDisposable
                     shard.Advance(random.Next(40));
                     break;
                 default:
-                    // Check after the request, because the request itself may reserve or release permits.
+                    // Look for leasable jobs only after the lease request, because the request itself may reserve or free
+                    // capacity under the limits.
                     int maxJobs = random.Next(1, 4);
                     List<LeaseToken> tokens = shard.Lease(queue, maxJobs, leaseMs: 100_000);
                     bool hasLeasableJob = jobs.Any(job => job.Queue == queue && IsFree(shard, job.Id));

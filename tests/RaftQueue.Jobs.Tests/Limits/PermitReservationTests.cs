@@ -3,7 +3,9 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Limits;
 
-/// <summary>A job that needs several permits is not starved by younger jobs that need fewer.</summary>
+/// <summary>
+/// A job that needs capacity under several named limits is not starved by younger jobs that need it under fewer.
+/// </summary>
 public sealed class PermitReservationTests : IDisposable
 {
     private readonly Shard _shard = new();
@@ -16,7 +18,10 @@ public sealed class PermitReservationTests : IDisposable
 
     public void Dispose() => _shard.Dispose();
 
-    /// <summary>The younger jobs finish alternately, so that the two limits are never free at the same time.</summary>
+    /// <summary>
+    /// The job needs two limits, and each younger job needs only one of them. The younger jobs finish alternately, so the two
+    /// limits are never free at the same time unless capacity is reserved for the older job.
+    /// </summary>
     [Theory]
     [InlineData("q", 9, 10)]
     [InlineData("q", 0, 10)]
@@ -103,8 +108,8 @@ public sealed class PermitReservationTests : IDisposable
     }
 
     /// <summary>
-    /// A rate permit that is held but not used is wasted, so it is reserved for a job only once that job has its concurrency
-    /// permits.
+    /// Capacity under a rate limit is wasted if it is reserved but not used. It is therefore reserved for a job only once that
+    /// job's concurrency limits allow it to run.
     /// </summary>
     [Fact]
     public void ARateIsNotStoppedForAJobThatWaitsForALongRunningJob()
@@ -150,7 +155,8 @@ public sealed class PermitReservationTests : IDisposable
     }
 
     /// <summary>
-    /// Sets up a job in "q" that waits for limit b, so that the free permit of limit a is withheld from the jobs in "other".
+    /// Sets up a job in queue "q" that needs limits a and b and waits for b. The free capacity of limit a is reserved for that
+    /// job, and so is withheld from the jobs in queue "other".
     /// </summary>
     private (JobId Both, LeaseToken HoldsB) ReserveA(string[] ownLimits)
     {

@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>
-/// Tests how jobs are assigned to clusters by due time, so that jobs that are due at about the same time share pages.
+/// Tests how jobs are grouped in storage by due time, so that jobs that are due at about the same time share pages.
 /// </summary>
 public sealed class DueTimeClusteringTests
 {

@@ -18,7 +18,8 @@ public sealed class LazyOpeningTests
         replica.Reload(file);
         long allocated = replica.Pages.AllocatedPages;
         Assert.True(allocated > Queues);
-        Assert.InRange(replica.Pages.Counters.ColdReads, 1, 4 + (Queues / 30)); // A page holds 30 names.
+        // Opening the state reads a few fixed pages and the queue names, of which a page holds 30.
+        Assert.InRange(replica.Pages.Counters.ColdReads, 1, 4 + (Queues / 30));
 
         // The first query reads the queue's page, the page of its first ready job, and the page that locates that job. A second
         // query reads nothing.

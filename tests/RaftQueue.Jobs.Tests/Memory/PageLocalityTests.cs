@@ -28,8 +28,8 @@ public sealed class PageLocalityTests : IDisposable
     }
 
     /// <summary>
-    /// With clustering by due time, the 100 jobs of one lease request share a few pages. A horizon of 0 disables clustering, so
-    /// that each job can be in any page.
+    /// Because jobs are grouped into pages by due time, the 100 jobs of one lease request share a few pages. A <c>horizonMs</c>
+    /// of 0 disables the grouping, so that each job can be in any page.
     /// </summary>
     [Theory]
     [InlineData(1L << 32, 10, 100)]

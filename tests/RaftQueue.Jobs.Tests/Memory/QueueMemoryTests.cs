@@ -11,7 +11,10 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Queues use no more memory than the budget charges for them, regardless of how they were used.</summary>
+/// <summary>
+/// Queues use no more memory than the amount that is counted for them against the node's memory budget, regardless of how they
+/// were used.
+/// </summary>
 public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
 {
     private const int Queues = 3_000;
@@ -41,7 +44,8 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         double bytes = (reopened - BytesOf(empty)) / (Queues + 1.0);
         output.WriteLine($"{bytes:F2} bytes per queue; {used - reopened} bytes more before reopening");
         Assert.InRange(bytes, QueueTable.BytesPerQueue * 0.8, QueueTable.BytesPerQueue + NameOf(0).Length);
-        int recentEvents = RecentEvents.Capacity * Unsafe.SizeOf<JobEvent>(); // A reopened store starts without recent events.
+        // Allow for the buffer of recent job events, which the store had before it was reopened but not afterwards.
+        int recentEvents = RecentEvents.Capacity * Unsafe.SizeOf<JobEvent>();
         Assert.InRange(used - reopened, 0, 100_000 + recentEvents);
         Assert.InRange(
             shard.Replica.Pages.ExternalBytes,

@@ -51,7 +51,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Waits until no operation could retry a job, cancels all jobs, lets all timers expire, and checks that nothing has leaked.
+    /// Ends the run: lets pending bulk operations finish so that none can retry a job, cancels all jobs, lets all timers expire,
+    /// and checks that nothing has leaked.
     /// </summary>
     private void DrainAndCheckForLeaks()
     {
@@ -95,7 +96,9 @@ public sealed partial class ModelRun
             commands.Add(new Command(CommandType.PutQueue, Replica.Local, 1, [0xc0]));
         fresh.Apply(Entries.Build(1, 1, commands));
         long marked = _number > 1 && _model.Queues.Any() ? 0 : 2;
-        long receipts = _model.HasReceipts ? 6 : 0; // Two pages each for the receipts' trees, records and results.
+        // Allow for the receipts, which a shard keeps to deduplicate messages from other shards: two pages each for their trees,
+        // records and results.
+        long receipts = _model.HasReceipts ? 6 : 0;
         Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were leaked");
     }
 

@@ -14,7 +14,8 @@ public sealed partial class ModelRun
 {
     private static readonly ShardId OtherShard = new(1);
 
-    // The numbers that identify each wait of a local job for a job of the other shard. That shard's reports refer to them.
+    // Each dependency of a local job on a job of the other shard has a number, which that shard quotes when it reports a change.
+    // This list holds those numbers.
     private readonly List<ulong> _remoteWaits = [];
 
     /// <summary>Adds random dependencies to one job in three.</summary>

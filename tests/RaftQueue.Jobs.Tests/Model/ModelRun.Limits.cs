@@ -29,8 +29,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Generates rates that are so similar that permits used under one are replenished within the window of any other. The result
-    /// therefore does not depend on how long the store remembers an earlier rate.
+    /// Generates a random rate limit. All generated rates are so similar that capacity used under one is replenished within the
+    /// window of any other, so the result does not depend on how long the store remembers an earlier rate.
     /// </summary>
     private static RateLimit Rate(Choices choices) => new(4 + choices.Below(2), 700, 1 + choices.Below(3));
 

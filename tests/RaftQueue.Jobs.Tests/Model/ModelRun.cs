@@ -297,7 +297,8 @@ public sealed partial class ModelRun : IDisposable
         if (move.Type == CommandType.MovedJob && choices.OneIn(2))
         {
             ModelMove moved = _model.Sent.Single(message => message.Number == move.From.Sequence).Moved!.Value.Move;
-            Int128 key = (Int128)move.From.Sequence - 1; // Another command may use the same key.
+            // The message's idempotency key is a small number, so another generated command may use the same key.
+            Int128 key = (Int128)move.From.Sequence - 1;
             ShardMessage[] earlier =
             [
                 .. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type),
@@ -374,8 +375,8 @@ public sealed partial class ModelRun : IDisposable
         };
 
     /// <summary>
-    /// Verifies that each matching job is found exactly once, in any number of passes, both through the indexes and by scanning
-    /// all job records.
+    /// Lists the jobs that match the filter and verifies that each is found exactly once, however many calls the listing takes.
+    /// It lists them both through the indexes and by scanning all job records.
     /// </summary>
     private void List(ModelFilter filter)
     {
@@ -462,7 +463,8 @@ public sealed partial class ModelRun : IDisposable
     }
 
     /// <summary>
-    /// Writes one slice of the local replica's checkpoint per entry, while the replica continues to apply entries.
+    /// Writes the next small part of the local replica's checkpoint. It is called once per entry, so the replica continues to
+    /// apply entries while the checkpoint is written.
     /// </summary>
     private void WriteCheckpoint()
     {

@@ -6,8 +6,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests.Paths;
 
 /// <summary>
-/// Tests one cell of the table "Job properties on each path" in docs/consistency.md: sends a job with one property along one
-/// path, then observes whether the property still applies.
+/// Tests one cell of the table "Job properties on each path" in docs/consistency.md. It passes a job with one property through
+/// one path (such as a retry, a follow-up or a restore), then observes whether the property still applies.
 /// </summary>
 /// <param name="property">A column of the table.</param>
 /// <param name="otherShard">The shard of the dependency, and of the queue that a follow-up or a copy comes from.</param>
@@ -59,7 +59,10 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         };
     }
 
-    /// <summary>Returns the job that is left to run at the end of the path; null if the path rejects the job.</summary>
+    /// <summary>
+    /// Passes the job through the operation that <c>path</c> names, such as a retry or a replacement. Returns the job that is
+    /// left to run afterwards, or null if the operation rejects the job.
+    /// </summary>
     private JobId? FollowPath(string path, PlainJob job) =>
         path switch
         {

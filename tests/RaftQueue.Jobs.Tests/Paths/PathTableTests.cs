@@ -5,7 +5,10 @@ namespace RaftQueue.Jobs.Tests.Paths;
 /// </summary>
 public sealed class PathTableTests
 {
-    /// <summary>Returns the path, the property and the first word of each cell.</summary>
+    /// <summary>
+    /// Returns one test case per cell of the table in docs/consistency.md: its row (an operation such as a retry), its column (a
+    /// job property) and the first word of its text.
+    /// </summary>
     public static TheoryData<string, string, string> Cells()
     {
         string[][] rows =

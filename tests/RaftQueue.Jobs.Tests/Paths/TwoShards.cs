@@ -18,7 +18,7 @@ internal sealed class TwoShards : IDisposable
 
     public long Now => _shards[0].Now;
 
-    /// <summary>The job that was created last, in any shard and by any path.</summary>
+    /// <summary>The job that was created last, in any shard and by any kind of command.</summary>
     public JobId LastCreated { get; private set; }
 
     /// <summary>Runs a command in the shard of a queue, and returns its result as text.</summary>

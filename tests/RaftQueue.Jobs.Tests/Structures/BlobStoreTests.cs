@@ -149,7 +149,8 @@ public sealed class BlobStoreTests
     }
 
     /// <summary>
-    /// Writes 200 blobs into each of 1,000 successive due-time clusters, and frees 95% of them before they become due.
+    /// Blobs with similar due times are stored together in a cluster of pages. This test writes 200 blobs into each of 1,000
+    /// successive clusters, and frees 95% of them before they become due.
     /// </summary>
     [Fact]
     public void SpaceFreedBeforeAClusterIsDueIsReused()
@@ -200,7 +201,8 @@ public sealed class BlobStoreTests
         var data = new byte[100];
         for (int i = 0; i < 39_000; i++)
             store.Write(data);
-        Assert.Equal(1_000 + 2, pages.AllocatedPages); // A page holds 39 cells of 104 bytes.
+        // Each 100-byte blob occupies a 104-byte cell, and a page holds 39 of those.
+        Assert.Equal(1_000 + 2, pages.AllocatedPages);
     }
 
     [Fact]

@@ -5,8 +5,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Jobs.Tests.Structures;
 
 /// <summary>
-/// Tests the data structures across checkpoints: frozen pages do not change, and a replica that resumes from them reaches the
-/// same bytes.
+/// Tests the data structures across checkpoints: the snapshot of the pages that a checkpoint takes does not change, and a replica
+/// that resumes from it reaches the same bytes.
 /// </summary>
 public sealed class CheckpointedStateTests
 {

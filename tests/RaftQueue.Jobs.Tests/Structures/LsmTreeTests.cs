@@ -76,7 +76,8 @@ public sealed class LsmTreeTests
             tree.Insert(new TreeEntry(random.Below(1 << 30), i, 0), mayMerge: true);
         for (int round = 0; round < 20; round++)
         {
-            FrozenPages frozen = pages.Freeze(TestPages.Checkpoint(round + 1)); // Freezing resets the count of dirty pages.
+            // Taking a checkpoint snapshot resets the count of dirty pages, so each round is counted separately.
+            FrozenPages frozen = pages.Freeze(TestPages.Checkpoint(round + 1));
             for (int i = 0; i < 500; i++)
                 tree.Insert(new TreeEntry(random.Below(1 << 30), 80_000 + (round * 500) + i, 0), mayMerge: true);
             Assert.InRange(pages.DirtyPages, 10, 130);

@@ -11,7 +11,8 @@ public sealed class OrderedTreeTests
     private static OrderedTree Open(PageStore pages) => new(pages, PageNumber.Root, TestPages.HeaderOffset);
 
     /// <summary>
-    /// Maps a number to an entry and preserves the order. Each field decides some comparisons and uses both high and low bits.
+    /// Maps a number to a tree entry so that entries sort like their numbers. The number is spread over the high and low bits of
+    /// all three fields, so that every field takes part in some comparisons.
     /// </summary>
     private static TreeEntry Entry(int number) =>
         new(
@@ -112,7 +113,9 @@ public sealed class OrderedTreeTests
             .Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
     }
 
-    /// <summary>Removes the smallest entries, one leaf's run at a time, and returns the number removed.</summary>
+    /// <summary>
+    /// Removes up to <c>max</c> of the smallest entries, taking them from one leaf at a time, and returns the number removed.
+    /// </summary>
     private static int RemoveSome(OrderedTree tree, int max)
     {
         var taken = new TreeEntry[max];

@@ -47,7 +47,7 @@ public sealed class RunDataTests
                 expected.Add(new ExpectedAttempt(number, worker, now, AttemptOutcome.Running, 0, ""));
                 Save();
                 if (random.Below(10) == 0)
-                    continue; // A revoked lease leaves its attempt unchanged.
+                    continue; // Never end this attempt, as happens when its lease is revoked.
                 run.Load(blob);
                 now += random.Below(1 << 20);
                 string error = random.Below(2) == 0 ? "" : new string('e', random.Below(300));

@@ -202,7 +202,8 @@ public static class Bodies
                 writer.WriteArrayHeader(6);
                 writer.WriteInt64(1);
                 writer.WriteString("w");
-                writer.WriteInt64(long.MaxValue - 1); // That shard's clock is ahead.
+                // The attempt's timestamps are far in the future, as if the sending shard's clock were ahead.
+                writer.WriteInt64(long.MaxValue - 1);
                 writer.WriteInt64(long.MaxValue);
                 writer.WriteInt64((byte)AttemptOutcome.Failed);
                 writer.WriteString("boom");
@@ -210,7 +211,10 @@ public static class Bodies
             }
         );
 
-    /// <summary>Encodes another shard's request to await jobs. Each dependency carries its registration number.</summary>
+    /// <summary>
+    /// Encodes another shard's request to be notified about local jobs that its own jobs depend on. Each dependency carries the
+    /// number by which that shard identifies it.
+    /// </summary>
     public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null) =>
         Command.Encode(
             (in MessagePackWriter writer) =>

@@ -217,7 +217,7 @@ public sealed class CheckpointCorruptionTests
     {
         uint slot = what switch
         {
-            0 => 1, // The second superblock, which holds the second checkpoint.
+            0 => 1, // The second superblock (a header block of the file), which describes the second checkpoint.
             1 => newest.Root.Slot,
             2 => root[0].Slot,
             3 => root.Child(0)![0].Slot,

@@ -125,7 +125,8 @@ public sealed class CheckpointDisownTests
     }
 
     /// <summary>
-    /// Creates a world whose newest checkpoint is invalidated. The number of checkpoints determines which superblock holds it.
+    /// Creates a simulated disk and page store whose newest checkpoint is marked as untrusted. The number of checkpoints
+    /// determines which of the file's two superblocks (header blocks) describes that checkpoint.
     /// </summary>
     private static CheckpointWorld Disowned(int checkpoints, out long operations)
     {

@@ -7,7 +7,10 @@ namespace RaftQueue.Pages.Tests;
 
 public sealed class CheckpointModelTests
 {
-    /// <summary>Runs random steps, freezes, slices, commits, aborts, crashes and loads against a dictionary model.</summary>
+    /// <summary>
+    /// Compares the page store with a dictionary under a random sequence of page operations, crashes, reloads and checkpoint
+    /// steps (start, partial write, commit and abort).
+    /// </summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(16, false)]
@@ -80,7 +83,8 @@ public sealed class CheckpointModelTests
         {
             while (all.RunOnce()) { }
 
-            Assert.Equal(502 + 4 + 2 + 1, all.BlocksWritten); // Pages, leaves, middle nodes and the root.
+            // The 502 pages, plus the nodes of the page table's tree: four leaves, two middle nodes and the root.
+            Assert.Equal(502 + 4 + 2 + 1, all.BlocksWritten);
             all.Commit();
         }
 
@@ -133,7 +137,7 @@ public sealed class CheckpointModelTests
             if (kind != DiskOperation.Write)
                 return;
 
-            // Count every write as a full slice, which is the largest possible write.
+            // Count every write at the largest size that the checkpoint writer uses.
             maxUnsynced = Math.Max(maxUnsynced, unsynced += world.Options.SliceBytes);
         };
         for (int i = 0; i < 2000; i++)
@@ -191,7 +195,10 @@ public sealed class CheckpointModelTests
         Assert.True(world.Check().IsClean);
     }
 
-    /// <summary>Writes one slice, or commits if all slices are written. Returns true after the commit.</summary>
+    /// <summary>
+    /// Writes the next part of the checkpoint, or commits the checkpoint if it is completely written. Returns true after the
+    /// commit.
+    /// </summary>
     private static bool Advance(CheckpointWriter writer, ulong hash, ref long committed)
     {
         if (writer.Outcome == CheckpointOutcome.Writing)

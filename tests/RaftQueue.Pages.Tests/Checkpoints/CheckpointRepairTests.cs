@@ -136,7 +136,8 @@ public sealed class CheckpointRepairTests
 
         using (CheckpointReader reader = corrupted.File.OpenReader()!)
         {
-            // The last slots written are the leaves, their parent and the root.
+            // A checkpoint writes its page table last: the leaves, then their parent, then the root. A leaf is therefore two
+            // slots before the root.
             uint leaf = reader.State.Superblock.Root.Slot - 2;
             corrupted.Disk.FlipBit(CheckpointWorld.Path, (leaf * (long)PageStore.PageSize) + 9, 1);
         }

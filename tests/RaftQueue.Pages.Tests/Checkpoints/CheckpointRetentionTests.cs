@@ -38,8 +38,8 @@ public sealed class CheckpointRetentionTests
     }
 
     /// <summary>
-    /// Crashes at each operation while an unconfirmed checkpoint is overwritten. The agreed checkpoint must be intact afterwards,
-    /// and the newest is either that one or one of the two later ones.
+    /// Crashes at each disk operation while a new checkpoint overwrites one that no majority has confirmed. The last confirmed
+    /// checkpoint must be intact afterwards, and the newest is either that one or one of the two later ones.
     /// </summary>
     [Fact]
     public void ACrashLeavesTheAgreedOne()
@@ -68,8 +68,8 @@ public sealed class CheckpointRetentionTests
     }
 
     /// <summary>
-    /// Until the first checkpoint is agreed on, the rollback target is the empty state, so the file keeps only the newest
-    /// checkpoint.
+    /// Until a majority has confirmed a checkpoint's hash, a rollback would return to the empty state, so the file keeps only the
+    /// newest checkpoint.
     /// </summary>
     [Fact]
     public void WithoutAnAgreedOneOnlyTheNewestIsKept()
@@ -134,7 +134,10 @@ public sealed class CheckpointRetentionTests
         world.Churn(20);
     }
 
-    /// <summary>Creates a world with two agreed checkpoints followed by an unconfirmed one.</summary>
+    /// <summary>
+    /// Creates a simulated disk and page store with two checkpoints that count as confirmed by a majority, followed by an
+    /// unconfirmed one.
+    /// </summary>
     private static CheckpointWorld WithUnconfirmedCheckpoint(int residentPages)
     {
         var world = new CheckpointWorld(20, residentPages: residentPages);

@@ -21,8 +21,9 @@ public sealed class CheckpointSpaceTests
             largest = Math.Max(largest, world.Store.AllocatedPages);
         }
 
-        // The file needs the newest checkpoint, at most 60 pages and 4 nodes each for the older and the next checkpoint, and one
-        // preallocated extent. If pages are evicted, the file also grows within its bound so that they can be written in runs.
+        // The file needs the newest checkpoint, at most 60 pages and 4 page table nodes each for the older and the next
+        // checkpoint, and one preallocated extent. If pages are evicted, the file may grow to three copies of the state so that
+        // they can be written to consecutive slots.
         long needed = largest + 5 + (2 * (60 + 5)) + (world.Options.ExtentBytes / PageStore.PageSize) + Superblock.SlotCount;
         long bound = residentPages == 0 ? needed : 3 * (largest + 5);
         Assert.InRange(world.File.FileBytes / PageStore.PageSize, 1, bound);
@@ -118,7 +119,8 @@ public sealed class CheckpointSpaceTests
     }
 
     /// <summary>
-    /// The file has grown so that pages can be evicted in runs. Other files then use nearly all remaining disk space.
+    /// The checkpoint file has grown so that evicted pages can be written to consecutive slots. It must shrink again when other
+    /// files use nearly all remaining disk space.
     /// </summary>
     [Fact]
     public void OnANearlyFullDiskTheFileIsTruncated()

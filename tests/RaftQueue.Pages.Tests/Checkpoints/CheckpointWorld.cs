@@ -96,7 +96,7 @@ internal sealed class CheckpointWorld
     }
 
     /// <summary>Writes and commits a checkpoint, and returns its root hash.</summary>
-    /// <param name="between">The number of random steps between two slices of the writer.</param>
+    /// <param name="between">The number of random page operations to perform after each partial write of the checkpoint.</param>
     public ulong Checkpoint(int between = 0)
     {
         using CheckpointWriter writer = Begin();
@@ -128,7 +128,10 @@ internal sealed class CheckpointWorld
         }
     }
 
-    /// <summary>Reopens the file without comparing it with the model, because it may hold another world's state.</summary>
+    /// <summary>
+    /// Reopens the checkpoint file without comparing it with the reference model, because the file may hold a state that was
+    /// installed from another node.
+    /// </summary>
     public void ReopenFile()
     {
         File.Dispose();

@@ -36,7 +36,7 @@ public sealed class BackupTests
             fresh.AwaitSameState(shard);
         }
 
-        fresh.RunFor(5_000); // The nodes compare their states.
+        fresh.RunFor(5_000); // Give the nodes time to compare their state hashes.
         foreach (CommandOutcome outcome in confirmed)
             Assert.NotNull(JobIn(fresh[1], outcome.Shard, IdOf(outcome)));
         Assert.All(fresh[1].Node!.Status().Shards, shard => Assert.True(shard.AppliedIndex.Value > 1L << 40));

@@ -151,14 +151,16 @@ public sealed class ConsistentBackupTests
         Finish(cluster, Start(cluster[2], Stream.Null));
     }
 
-    /// <summary>Creates a cluster whose workers are in the middle of the orders, on a network with varying latency.</summary>
+    /// <summary>
+    /// Creates a cluster that is partway through the <c>CrossShardFlows</c> order workload, on a network with varying latency.
+    /// </summary>
     private static SimulatedCluster BusyCluster(ulong seed, out CrossShardFlows flows)
     {
         var cluster = new SimulatedCluster(3, CrossShardFlows.Shards, seed, CrossShardFlows.Configure);
         cluster.StartAll();
         for (int shard = 0; shard < CrossShardFlows.Shards; shard++)
             cluster.AwaitLeader(shard);
-        cluster.RunFor(6_000); // Leaders spread over the nodes.
+        cluster.RunFor(6_000); // Let rebalancing spread the shard leaders across the nodes.
         cluster.Network.Conditions = new NetworkConditions { LatePerMille = 200, LateMs = 20 };
         CrossShardFlows started = flows = new CrossShardFlows(cluster);
         started.Enqueue();

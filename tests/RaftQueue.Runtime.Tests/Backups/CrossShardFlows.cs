@@ -35,8 +35,8 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     private delegate void BodyWriter(in MessagePackWriter writer);
 
     /// <summary>
-    /// Adjusts the node options so that finished jobs are kept long enough to be counted, and so that the bulk move spans many
-    /// entries.
+    /// Adjusts the node options so that finished jobs are kept long enough to be counted, and so that moving the draft jobs to
+    /// another queue spans many log entries.
     /// </summary>
     public static NodeOptions Configure(NodeOptions options) =>
         options with
@@ -47,7 +47,9 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     /// <summary>Node 1 serves all requests; tests do not stop it while workers run.</summary>
     private Node Node => cluster[1].Node!;
 
-    /// <summary>Enqueues all orders and starts the bulk move.</summary>
+    /// <summary>
+    /// Enqueues the jobs of all orders and starts the bulk operation that moves the draft jobs to another queue.
+    /// </summary>
     public void Enqueue()
     {
         var limit = new Limit(Permits, null, IsClusterWide: true);
@@ -113,7 +115,8 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Asserts that all orders complete with each step once, and that exactly the limit's permits are available afterwards.
+    /// Asserts that every step of every order happens exactly once, and that no permit of the cluster-wide concurrency limit was
+    /// lost or duplicated.
     /// </summary>
     public void AssertEveryStepHappensOnce()
     {

@@ -17,7 +17,8 @@ public sealed class CheckpointPaceTests
     public void TheWriterPausesThreeTimesAsLongAsItWorked()
     {
         long[] pauses = MeasureWriterPauses(isBusy: true);
-        // A megabyte is four slices of 256 KiB, and the last slice is followed by the superblock without a pause.
+        // The writer pauses between writes of 256 KiB, so a megabyte takes four writes. It does not pause between the last one
+        // and the superblock (the file header).
         Assert.True(pauses.Length >= 2, $"only {pauses.Length} pauses");
         Assert.All(pauses, pause => Assert.True(pause >= 3 * WriteMicroseconds, $"the pause was only {pause} us"));
     }
@@ -109,8 +110,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// A node that is still writing a checkpoint skips the next checkpoint position. The skipped entries must be checkpointed as
-    /// soon as possible, even if no new work arrives.
+    /// A node that is still writing a checkpoint skips the next one that the leader schedules. The skipped entries must be
+    /// checkpointed as soon as possible, even if no new work arrives.
     /// </summary>
     [Fact]
     public void ASkippedPositionIsMadeUpForWithoutNewWork()
@@ -246,8 +247,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// Writing a checkpoint at an old position during replay would slow down the start and gain little, because the next position
-    /// is near.
+    /// While a node replays a long log, it skips the old checkpoints that the log schedules. Writing them would slow down the
+    /// start and gain little, because the next one is near.
     /// </summary>
     [Fact]
     public void ANodeReplayingALongLogSkipsOldCheckpointPositions()
@@ -314,8 +315,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// A node skips only checkpoint positions that were already committed when it started. Otherwise a node under load would
-    /// write no checkpoint until it has caught up.
+    /// A node skips a checkpoint only if the log index that the leader chose for it was already committed when the node started.
+    /// Otherwise a node under load would write no checkpoint until it has caught up.
     /// </summary>
     [Fact]
     public void APositionChosenAfterTheStartIsWrittenDespiteABacklog()
@@ -345,8 +346,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// A restarted node skips positions that were committed before its start. Waiting for it would leave the other nodes with
-    /// more and more to replay.
+    /// A restarted node skips the checkpoints that were scheduled and committed before its start. The leader must not wait for
+    /// that node before scheduling the next one, because the other nodes would have more and more log to replay.
     /// </summary>
     [Fact]
     public void TheNextPositionDoesNotWaitForARestartedNode()

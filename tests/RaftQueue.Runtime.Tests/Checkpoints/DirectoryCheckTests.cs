@@ -42,8 +42,8 @@ public sealed class DirectoryCheckTests
     }
 
     /// <summary>
-    /// The log covers the lost checkpoint and the previous one is intact. No data is lost, but there is no fallback left for the
-    /// next failure.
+    /// The newest checkpoint is lost, but the previous one is intact and the log covers the difference. No data is lost, but the
+    /// check must report it, because there is no fallback left for the next failure.
     /// </summary>
     [Fact]
     public void ALostCheckpointIsReported()
@@ -83,9 +83,9 @@ public sealed class DirectoryCheckTests
 
     /// <summary>The superblock and the pages each have valid checksums, but they belong to different states.</summary>
     [Theory]
-    [InlineData(12)] // the shard
-    [InlineData(24)] // the index
-    [InlineData(48)] // the state hash
+    [InlineData(12)] // the offset of the shard id in the superblock
+    [InlineData(24)] // the offset of the log index
+    [InlineData(48)] // the offset of the state hash
     public void ASuperblockOfAnotherStateIsReported(int field)
     {
         FakeDisk disk = Stopped();

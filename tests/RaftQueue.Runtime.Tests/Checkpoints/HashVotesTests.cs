@@ -94,8 +94,8 @@ public sealed class HashVotesTests
         roots.AddReported(new NodeId(2), new LogIndex(30), 4);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
 
-        // A checkpoint position that this node has too is compared with its own root hash, so it does not count as undecided
-        // elsewhere.
+        // This node also has the checkpoint at index 40 and can compare the hashes itself. Only checkpoints that it skipped count
+        // as "undecided elsewhere".
         roots.Add(new LogIndex(40), 5);
         roots.AddReported(new NodeId(3), new LogIndex(40), 5);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
@@ -113,7 +113,8 @@ public sealed class HashVotesTests
 
         Assert.Equal(CheckpointRoots.MaxPositions, roots.Own.Count);
         Assert.Equal(Enumerable.Range(93, CheckpointRoots.MaxPositions), roots.Own.Select(own => (int)own.Index.Value));
-        // The highest positions of the other node are kept too, regardless of their arrival order.
+        // Of the checkpoints that the other node reported, those with the highest log indexes are kept too, regardless of their
+        // arrival order.
         Assert.Equal(new LogIndex(100), roots.Compare(new NodeId(1), Five[..3]).Index);
     }
 }

@@ -36,8 +36,8 @@ public sealed class PageRepairTests
         Assert.Contains("a read for a peer found a corrupt checkpoint", cluster.History, StringComparison.Ordinal);
         Assert.InRange(cluster.Network.TransferBytes - before, 1, (48 + (2 * flipped)) * 200_000);
 
-        // The corruption marker stays, because the node has not verified all pages and a later checkpoint inherits any
-        // corruption. The next start reads all pages, finds no corruption and removes the marker.
+        // The marker file that records the corruption stays, because the node has not verified all pages and a later checkpoint
+        // inherits any corruption. The next start reads all pages, finds no corruption and removes the file.
         LogIndex written = sender.Node!.Status().Shards[0].Checkpoint.Index;
         Load(cluster, 10);
         Assert.NotEqual(written, sender.Node!.Status().Shards[0].Checkpoint.Index);

@@ -68,8 +68,9 @@ public sealed class PageRootTests
         Assert.NotEmpty(stopped);
         Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMarker)));
 
-        // The root hash that the first node sent may have been lost when it stopped, even after a restart. The remaining nodes
-        // then keep running, but cannot determine which state is correct and must serve no requests.
+        // All three states differ, but a node stops only after it has seen the hashes of both others. The hash of the first node
+        // to stop may have been lost, even after a restart. The remaining nodes then keep running, but cannot determine which
+        // state is correct and must serve no requests.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
             foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning))
@@ -176,8 +177,8 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// The diverged node is down, and the third node skipped the disputed checkpoint. The leader's state is confirmed when the
-    /// third node agrees with it on the next checkpoint.
+    /// The leader and a diverged node, which is now down, disagreed about a checkpoint that the third node skipped. The leader
+    /// must resume service once the third node reports the same hash for the next checkpoint.
     /// </summary>
     [Fact]
     public void AnUnconfirmedLeaderResumesOnceAMajorityAgreesOnALaterPosition()
@@ -200,8 +201,8 @@ public sealed class PageRootTests
 
     /// <summary>
     /// A voter reports a checkpoint that the leader does not have, so the leader has no hash to compare. The voter may be waiting
-    /// for confirmation because it disagreed with a node that has since been reset. The leader must trigger exactly one more
-    /// checkpoint to settle this.
+    /// for a majority to confirm its state, because its hash differed from that of a node that has since been reset. The leader
+    /// must trigger exactly one more checkpoint so that all nodes can compare hashes.
     /// </summary>
     [Fact]
     public void APositionThatOnlyOneVoterHasTriggersAnotherWithoutLoad()

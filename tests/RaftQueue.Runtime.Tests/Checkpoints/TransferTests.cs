@@ -119,7 +119,9 @@ public sealed partial class TransferTests
         long length = victim.Disk.ReadAll(CheckpointPath).Length;
         for (long offset = length / 4; offset < length; offset += length / 8)
             victim.Disk.FlipBit(CheckpointPath, offset, 3);
-        CreateMarker(victim, "damaged"); // A node creates this marker after it has read a corrupted page.
+        // Create the marker file that a node writes after it has read a corrupted page, so that the next start verifies all
+        // pages.
+        CreateMarker(victim, "damaged");
         cluster.Start(victim);
         AwaitCaughtUp(cluster, victim);
         Assert.Contains("local pages were corrupt", cluster.History, StringComparison.Ordinal);

@@ -16,8 +16,8 @@ public sealed class UnconfirmedStateTests
     private const string Directory = "/data/shard-0";
 
     [Theory]
-    // In the first case, the third node is running again but cannot break the tie, because it needs a checkpoint and unconfirmed
-    // nodes do not serve theirs.
+    // In the first case, the third node is running again but cannot break the tie. It needs a checkpoint to catch up, and the two
+    // nodes that disagree do not serve theirs.
     [InlineData(true)]
     [InlineData(false)]
     public void ReplayingTheLogResolvesTheDisagreement(bool thirdIsBack)
@@ -78,7 +78,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// After an external restart, a node reports both of its checkpoints and relearns which one a majority agreed on.
+    /// A node whose state differs from another voter's must still be able to roll back after an external restart. It reports the
+    /// hashes of both of its checkpoints and relearns which one a majority agreed on.
     /// </summary>
     [Fact]
     public void AnUnconfirmedNodeRollsBackAfterARestartToo()
@@ -144,8 +145,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// A restarted node does not remember that its state was unconfirmed. It must still not serve its checkpoint, because a wrong
-    /// state would gain a majority if the third node installed it.
+    /// A restarted node does not remember that its state differed from another voter's. It must still not serve its checkpoint,
+    /// because a wrong state would gain a majority if the third node installed it.
     /// </summary>
     [Fact]
     public void ARestartedUnconfirmedNodeDoesNotSendItsState()
@@ -164,7 +165,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// A transfer that is already in progress stops too, because otherwise a majority could hold a state that may be wrong.
+    /// A node stops sending its checkpoint mid-transfer when its state turns out to differ from another voter's. Otherwise a
+    /// majority could hold a state that may be wrong.
     /// </summary>
     [Fact]
     public void ATransferStopsWhenTheSendersStateBecomesUnconfirmed()
@@ -270,8 +272,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// Stops the third node, lets it fall behind the retained log, and flips a bit on one of the other two, so that both become
-    /// unconfirmed.
+    /// Stops the third node, lets it fall behind the retained log, and flips a bit on one of the other two, so that their states
+    /// differ and no majority can confirm either.
     /// </summary>
     private static (SimulatedNode Leader, SimulatedNode Wrong, SimulatedNode Third) CauseDisagreement(SimulatedCluster cluster)
     {

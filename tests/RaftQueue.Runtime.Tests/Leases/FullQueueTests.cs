@@ -15,7 +15,10 @@ namespace RaftQueue.Runtime.Tests;
 /// </summary>
 public sealed class FullQueueTests
 {
-    /// <summary>Longer than any command is in flight, and much shorter than any wait in these tests.</summary>
+    /// <summary>
+    /// A short delay that is long enough for any command to complete, and much shorter than any request's wait time in these
+    /// tests.
+    /// </summary>
     private const int SoonMs = 100;
     private const long LongMs = 60_000;
     private static readonly ShardId Shard = new(0);
@@ -27,7 +30,8 @@ public sealed class FullQueueTests
         _cluster.StartAll();
         _cluster.AwaitLeader();
         Limit(2, "wait");
-        // Let every node apply the setting. Otherwise a node would send its first enqueue without waiting.
+        // Let every node apply the queue's size limit. Otherwise a node would forward its first enqueue to the leader instead of
+        // waiting for capacity.
         _cluster.RunFor(SoonMs);
     }
 
@@ -65,7 +69,8 @@ public sealed class FullQueueTests
             Assert.Equal(done, calls.Count(call => call.IsCompleted));
         }
 
-        Assert.InRange(CommandsSent() - before, 15, 50); // Each round sends at least a lease, an ack and an enqueue.
+        // Each of the five rounds sends at least three commands: a lease, an ack and an enqueue.
+        Assert.InRange(CommandsSent() - before, 15, 50);
     }
 
     [Fact]
@@ -173,7 +178,8 @@ public sealed class FullQueueTests
     }
 
     /// <summary>
-    /// A request does not wait if it can never fit, if it creates no new job, or if the queue is switched to rejecting.
+    /// An enqueue does not wait for capacity if its jobs can never fit, if it creates no new job, or if the queue's <c>onFull</c>
+    /// setting is changed to reject enqueues.
     /// </summary>
     [Fact]
     public void ARequestDoesNotWaitIfWaitingCannotHelp()

@@ -68,7 +68,8 @@ public sealed class LongPollTests
                 Queues(cluster.Await(Request(node, default), "the list of waiting requests"))
             );
 
-        // If a node does not respond, the request waits until the caller cancels it and then returns a partial list.
+        // If a node does not respond, listing the waiting lease requests blocks until the caller cancels, and then returns the
+        // other nodes' requests.
         cluster.Network.Isolate(new NodeId(3));
         using var cancellation = new CancellationTokenSource();
         ValueTask<ReadOnlyMemory<byte>[]> request = Request(cluster.Nodes[0], cancellation.Token);
@@ -81,7 +82,10 @@ public sealed class LongPollTests
             new(node.Node!.WaitingLeasesAsync(cancellation));
     }
 
-    /// <summary>Returns the first queue of each lease command.</summary>
+    /// <summary>
+    /// Decodes the nodes' lists of waiting lease requests and returns the first queue that each request names, sorted and without
+    /// duplicates.
+    /// </summary>
     private static string[] Queues(ReadOnlyMemory<byte>[] responses)
     {
         var queues = new SortedSet<string>(StringComparer.Ordinal);
@@ -239,8 +243,8 @@ public sealed class LongPollTests
     }
 
     /// <summary>
-    /// The lease request has already ended with an unknown outcome when the leader grants it a job. Unless the grant is revoked,
-    /// the job stays leased for an hour without a worker.
+    /// The lease request has already ended with an unknown outcome when the leader leases a job to it. Unless that lease is
+    /// revoked, the job stays leased for an hour without a worker.
     /// </summary>
     [Fact]
     public void AGrantIsRevokedIfNoRequestAwaitsIt()
@@ -341,7 +345,10 @@ public sealed class LongPollTests
         Assert.InRange(cluster.Clock.MonotonicMicroseconds - begun, 4_990_000, 5_100_000);
     }
 
-    /// <summary>Simulates stopping all nodes together, so that no leader remains to confirm that the queue is empty.</summary>
+    /// <summary>
+    /// Simulates stopping all nodes together, so that no leader remains to confirm that the queue is empty. A waiting lease
+    /// request must end promptly instead of lasting until the shutdown timeout.
+    /// </summary>
     [Fact]
     public void ANodeThatStopsWithoutALeaderDoesNotHoldWaitsUntilItsDrainIsOver()
     {

@@ -37,7 +37,9 @@ public sealed class ManyQueuesTests
         Assert.Equal(0, waiters.Bytes);
     }
 
-    /// <summary>The old leader releases the waiters' memory when it steps down.</summary>
+    /// <summary>
+    /// The old leader frees the memory of its waiting lease requests when it steps down, and the new leader serves them.
+    /// </summary>
     [Fact]
     public void WaitersMoveToTheNewLeader()
     {

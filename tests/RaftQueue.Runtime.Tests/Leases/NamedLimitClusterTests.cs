@@ -8,7 +8,10 @@ using RaftQueue.Simulation;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Tests named limits with real nodes and workers, in virtual time. Shard 0 owns the limit.</summary>
+/// <summary>
+/// Tests named limits (concurrency and rate limits that jobs of any queue can share) with real nodes and workers, in virtual
+/// time. Shard 0 counts the limit's permits.
+/// </summary>
 public sealed class NamedLimitClusterTests : IDisposable
 {
     private const int Shards = 3;
@@ -128,8 +131,8 @@ public sealed class NamedLimitClusterTests : IDisposable
     }
 
     /// <summary>
-    /// Permit reservations are replicated state, but a waiting lease request exists only in the leader's memory. The reservation
-    /// for a job that needs two limits must nevertheless last while its worker waits.
+    /// A job that needs two limits reserves permits so that jobs needing only one cannot starve it. The reservation is replicated
+    /// state and must last while a worker waits for the job, even though the waiting request exists only in the leader's memory.
     /// </summary>
     [Fact]
     public void AWaitingWorkerKeepsPermitsReservedForAJobThatNeedsTwo()

@@ -11,7 +11,10 @@ public sealed class ReadyJobsTests
 {
     private const long AnyBytes = 8 << 20;
 
-    /// <summary>Longer than any command is in flight, and much shorter than any wait in these tests.</summary>
+    /// <summary>
+    /// A short delay that is long enough for any command to complete, and much shorter than any request's wait time in these
+    /// tests.
+    /// </summary>
     private const int SoonMs = 100;
 
     [Fact]
@@ -27,8 +30,8 @@ public sealed class ReadyJobsTests
             Task<CommandOutcome> other = Lease(leader, ["default"], maxJobs: 2, waitMs: 20_000);
             cluster.RunFor(10);
 
-            // The first request's command is proposed for the job in "default", but may instead take two jobs that arrived in
-            // "critical" in the meantime.
+            // The leader proposes the first request's lease command because of the job in "default". When applied, the command
+            // may instead take the two jobs that have since arrived in "critical".
             _ = cluster.EnqueueAsync(leader, "default", "0").AsTask();
             RunForMicroseconds(cluster, afterMicroseconds);
             for (int i = 0; i < 2; i++)

@@ -56,7 +56,7 @@ public sealed class ScheduleTests
             Assert.Equal(1, gap);
         else
             Assert.InRange(gap, 95, 102);
-        // The last occurrence before the cluster restarts is less than a minute late, so it does not count as missed.
+        // The schedule's last occurrence before the cluster restarts is less than a minute late, so it does not count as missed.
         Assert.Equal(
             missed switch
             {

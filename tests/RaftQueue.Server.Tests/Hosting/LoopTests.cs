@@ -105,7 +105,8 @@ public sealed class LoopTests
             }
         });
         Assert.True(done.Wait(WaitTimeout));
-        // The loop's own thread may have run every iteration so far, so make sure that a caller runs at least one.
+        // The loop's own thread may have run every iteration so far, so make sure that at least one runs inline on a calling
+        // thread.
         RunHereUntil(loop, () => Volatile.Read(ref byCallers) > 0);
         loop.Stop();
         Assert.Equal(0, overlaps);

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests lease requests that finish jobs before leasing new ones.</summary>
+/// <summary>Tests lease requests that also ack or nack earlier jobs before leasing new ones.</summary>
 public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

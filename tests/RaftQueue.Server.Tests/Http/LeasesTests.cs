@@ -147,7 +147,8 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
             leased.AddRange(reply.Json["jobs"]!.AsArray().Select(job => job!["queue"]!.GetValue<string>()));
         } while (leased.Count < 80);
         Assert.InRange(leased.Take(40).Count(queue => queue == "share-a"), 26, 34);
-        Assert.Equal(40, leased.Count(queue => queue == "share-b")); // share-b gets every request once share-a is empty.
+        // Once queue share-a is empty, share-b serves every lease request regardless of the weights.
+        Assert.Equal(40, leased.Count(queue => queue == "share-b"));
     }
 
     [Fact]

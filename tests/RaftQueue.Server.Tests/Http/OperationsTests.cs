@@ -3,7 +3,9 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests the HTTP endpoints for purge, redrive, retry and bulk changes.</summary>
+/// <summary>
+/// Tests the HTTP endpoints that purge a queue, redrive (requeue) its dead jobs, retry a job and change jobs in bulk.
+/// </summary>
 public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]

@@ -2,7 +2,7 @@ using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Tests.JobServices;
 
-/// <summary>Tests how requests are shared among weighted queues.</summary>
+/// <summary>Tests the order in which lease requests try their queues when the queues have weights.</summary>
 public sealed class QueueTurnsTests
 {
     private static readonly byte[][] Queues = ["a"u8.ToArray(), "b"u8.ToArray(), "c"u8.ToArray()];
@@ -29,8 +29,8 @@ public sealed class QueueTurnsTests
     }
 
     /// <summary>
-    /// If the heaviest queue is empty, a request goes to the next queue in its order, so the other queues must come next in
-    /// proportion to their weights.
+    /// If the queue with the highest weight is empty, a lease request tries the next queue in its order. The other queues must
+    /// come next in proportion to their weights.
     /// </summary>
     [Fact]
     public void TheShareOfAnEmptyQueueIsDividedByWeight()

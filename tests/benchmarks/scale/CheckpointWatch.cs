@@ -2,7 +2,10 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Scale;
 
-/// <summary>Records the checkpoints that the nodes write, on a background thread, and prints their cost on disposal.</summary>
+/// <summary>
+/// Polls the nodes on a background thread for the checkpoints that they write, and prints the cost of those checkpoints when it
+/// is disposed.
+/// </summary>
 internal sealed class CheckpointWatch : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);

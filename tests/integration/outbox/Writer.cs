@@ -13,7 +13,9 @@ namespace RaftQueue.Orders;
 /// <param name="entityFramework">The connection string for Entity Framework Core, or null to skip it.</param>
 internal sealed class Writer(DbDataSource database, string? entityFramework, RaftQueueClient client)
 {
-    /// <summary>The queue whose orders are written sequentially, so that its jobs must arrive in the same order.</summary>
+    /// <summary>
+    /// The queue for orders that are written to the database one at a time. Their jobs must arrive in the same sequence.
+    /// </summary>
     public const string SequentialQueue = "one-by-one";
 
     /// <summary>The queue whose jobs are invalid and rejected by the cluster.</summary>

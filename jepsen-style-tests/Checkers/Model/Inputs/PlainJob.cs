@@ -63,7 +63,9 @@ public sealed record PlainJob
     /// <summary>Whether the job also runs if its dependencies fail.</summary>
     public bool RunsAfterFailure { get; init; }
 
-    /// <summary>Whether the job is enqueued as dead because it died elsewhere.</summary>
+    /// <summary>
+    /// Whether the job is created directly in the dead state, because it had already died before it was enqueued here.
+    /// </summary>
     public bool IsDead { get; init; }
 
     public string? Error { get; init; }

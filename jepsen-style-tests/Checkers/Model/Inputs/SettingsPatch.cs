@@ -14,7 +14,7 @@ public sealed record SettingsPatch
     public bool DefaultsNil { get; init; }
     public List<(string Name, long? Value)> Defaults { get; init; } = [];
 
-    /// <summary>The non-numeric defaults, in the representation of <see cref="ModelMap"/>.</summary>
+    /// <summary>The queue's non-numeric job defaults, such as the retry policy, as <see cref="ModelMap"/> values.</summary>
     public List<(string Name, object? Value)> OtherDefaults { get; init; } = [];
 
     /// <summary>

@@ -7,14 +7,20 @@ public sealed class ModelBacklog
     public long Entries { get; set; }
 
     /// <summary>
-    /// The number of lease requests that arrived during a timer backlog and had to process their queue's overdue timers.
+    /// The number of lease requests that arrived while more timers were due than the log entry could fire, and so had to fire
+    /// their queue's overdue timers themselves.
     /// </summary>
     public long Leases { get; set; }
 
-    /// <summary>The number of times that a command, such as an ack or a cancel, accessed a job during a timer backlog.</summary>
+    /// <summary>
+    /// The number of times that a command, such as an ack or a cancel, accessed a job while more timers were due than the log
+    /// entry could fire.
+    /// </summary>
     public long Calls { get; set; }
 
-    /// <summary>The number of lookups of a held unique key during a timer backlog.</summary>
+    /// <summary>
+    /// The number of times that a unique key in use was looked up while more timers were due than the log entry could fire.
+    /// </summary>
     public long Keys { get; set; }
 
     public void Add(ModelBacklog other)

@@ -5,8 +5,8 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>
 /// What a shard knows about a job that others depend on. It outlives the job for as long as anything refers to it.
 /// </summary>
-/// <param name="number">Unique within the shard.</param>
-/// <param name="id">The job; the slot is 0 for a job of the same shard.</param>
+/// <param name="number">The id of this record, unique within the shard.</param>
+/// <param name="id">The job's id. Its storage slot is 0 for a job of the same shard.</param>
 /// <param name="job">The job itself, if it belongs to the same shard and existed.</param>
 public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 {
@@ -47,7 +47,9 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null;
 
-    /// <summary>Returns the entry for this dependency in a dependent's <c>dependencies</c> field.</summary>
+    /// <summary>
+    /// Returns the text that describes this dependency in the <c>dependencies</c> field of a job that depends on it.
+    /// </summary>
     public string TextFor(ModelJob dependent)
     {
         ArgumentNullException.ThrowIfNull(dependent);

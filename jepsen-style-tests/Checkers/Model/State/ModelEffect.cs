@@ -2,7 +2,10 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>The effects of a command or, for a replay, of the original command.</summary>
+/// <summary>
+/// What a command did in the reference model: the jobs that it enqueued or leased, and the status of each lease token. For a
+/// repeated idempotency key, it describes the original command.
+/// </summary>
 public sealed class ModelEffect
 {
     public bool Replayed { get; set; }

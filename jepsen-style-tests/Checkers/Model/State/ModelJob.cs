@@ -64,7 +64,10 @@ public sealed class ModelJob
     public IReadOnlyList<string> AllLimits =>
         Queue.Settings.DefaultLimits.Count == 0 ? Limits : [.. Limits.Union(Queue.Settings.DefaultLimits)];
 
-    /// <summary>The job's entry in <see cref="ModelQueue.Limited"/> while it is ready and has limits.</summary>
+    /// <summary>
+    /// The job's sort key in <see cref="ModelQueue.Limited"/>, the queue's set of ready jobs that have named limits. Null while
+    /// the job is not in that set.
+    /// </summary>
     internal (long Line, int Priority, bool IsNew, long Turn, ulong Sequence)? LimitedEntry { get; set; }
 
     /// <summary>
@@ -93,7 +96,10 @@ public sealed class ModelJob
     /// <summary>The time at which the last dependency was met; null if the job never waited for one.</summary>
     public long? WaitedUntil { get; set; }
 
-    /// <summary>The record through which other jobs depend on this job's current run, or null if none does.</summary>
+    /// <summary>
+    /// The record that tracks the status of this job's current run for the jobs that depend on it, or null if no job depends on
+    /// this run.
+    /// </summary>
     public ModelDependency? AsDependency
     {
         get => field is { IsInUse: true } ? field : null;
@@ -149,7 +155,10 @@ public sealed class ModelJob
 
     public long RunAt { get; set; }
 
-    /// <summary>The value of <see cref="RunAt"/> when the job's last lease expired.</summary>
+    /// <summary>
+    /// The due time (<see cref="RunAt"/>) that the job had when its last lease expired. It is restored if the worker still uses
+    /// that lease.
+    /// </summary>
     public long RunAtBeforeExpiry { get; set; }
 
     /// <summary>
@@ -175,7 +184,8 @@ public sealed class ModelJob
     public IReadOnlyList<ulong> DiedIn { get; set; } = [];
 
     /// <summary>
-    /// The job that replaced this one after it died or was moved; null while the message to another shard is in flight.
+    /// A reference to the copy of this job in its dead letter queue or in the queue to which it was moved. Null if there is no
+    /// copy, or if another shard has not confirmed the copy yet.
     /// </summary>
     public string? MovedTo { get; set; }
 
@@ -239,7 +249,10 @@ public sealed class ModelJob
     /// <summary>The index of the job's last change.</summary>
     internal long TouchedAt { get; set; }
 
-    /// <summary>The state under which the job is included in its queue's counts.</summary>
+    /// <summary>
+    /// The state in which the queue's per-state job counts currently include this job, so that the counts can be corrected when
+    /// the state changes. Null if the job is not counted.
+    /// </summary>
     internal JobState? Counted { get; set; }
 
     /// <summary>The key under which the job is stored in its queue's sets of scheduled jobs.</summary>

@@ -68,8 +68,8 @@ public sealed class ModelLimits
     public bool HavePermits(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;
 
     /// <summary>
-    /// For each limit name, the <see cref="ModelClaim"/> of the job for which permits may be reserved. Expired claims are
-    /// included.
+    /// For each limit name, the job that is waiting for several limits and for which permits of this one may be reserved (a
+    /// <see cref="ModelClaim"/>). Expired entries are included.
     /// </summary>
     internal Dictionary<string, ModelClaim> Claims { get; } = new(StringComparer.Ordinal);
 

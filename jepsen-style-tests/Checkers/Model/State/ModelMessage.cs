@@ -7,10 +7,15 @@ public sealed record ModelMessage(ulong Number, ShardId From, ShardId To)
 {
     public bool IsDelivered { get; set; }
 
-    /// <summary>The moved job and its copy; null for any other message.</summary>
+    /// <summary>
+    /// For a message that moves a job to a queue in another shard: the original job and its copy. Null for any other message.
+    /// </summary>
     public (ModelJob Job, ModelMove Move)? Moved { get; init; }
 
-    /// <summary>The dead job and its copy; null for any other message. The copy's queue determines the target shard.</summary>
+    /// <summary>
+    /// For a message that sends a dead job to a dead letter queue: the dead job and its copy, whose queue determines the target
+    /// shard. Null for any other message.
+    /// </summary>
     public (ModelJob Job, ModelDeadLetter Letter)? Dead { get; init; }
 
     /// <summary>The key by which the receiving shard deduplicates the message.</summary>

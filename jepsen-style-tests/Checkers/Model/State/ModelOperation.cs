@@ -27,7 +27,8 @@ public sealed class ModelOperation
     public long AcceptedAt { get; init; }
 
     /// <summary>
-    /// The highest lease fence when the operation was accepted. Any lease with a higher fence was granted afterwards.
+    /// The highest fencing token that the shard had issued when the operation was accepted. Any lease with a higher token was
+    /// granted afterwards.
     /// </summary>
     public ulong FenceBefore { get; init; }
 

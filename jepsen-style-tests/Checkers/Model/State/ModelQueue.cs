@@ -20,7 +20,8 @@ public sealed class ModelQueue
     public SortedSet<(long Line, int Priority, bool IsNew, long Turn, ulong Sequence)> Limited { get; } = [];
 
     /// <summary>
-    /// The counter from which a job with named limits gets its position in <see cref="Limited"/> when it becomes ready.
+    /// The counter that numbers jobs with named limits as they become ready, so that <see cref="Limited"/> keeps them in that
+    /// order.
     /// </summary>
     public long LastLimited { get; set; }
 
@@ -80,7 +81,9 @@ public sealed class ModelQueue
 
     public ModelStarts Starts { get; } = new();
 
-    /// <summary>The time at which the rate limit next has a permit.</summary>
+    /// <summary>
+    /// The time at which the queue's rate limit next lets a job start. Null if no wait is needed or the queue has no rate limit.
+    /// </summary>
     public long? PermitAt { get; set; }
 
     /// <summary>The number of unique keys held, including those of removed jobs.</summary>
@@ -125,8 +128,8 @@ public sealed class ModelQueue
     internal ModelJob? Nominee { get; set; }
 
     /// <summary>
-    /// Whether a younger job that needs fewer permits has started ahead of the <see cref="Nominee"/>. Permits are reserved for
-    /// the nominee only after that.
+    /// Whether a younger job that needs fewer permits has started ahead of the <see cref="Nominee"/>, the queue's first job that
+    /// needs permits from several limits. Permits are reserved for the nominee only after that.
     /// </summary>
     internal bool IsNomineeOvertaken { get; set; }
 

@@ -11,7 +11,8 @@ public sealed class ModelSchedule
     public ulong Number { get; set; }
 
     /// <summary>
-    /// The id that the schedule was created with. Jobs with a lower sequence number do not belong to this schedule.
+    /// The id that the schedule was created with. Schedule ids and job sequence numbers come from the same counter, so a job with
+    /// a lower number cannot belong to this schedule, even if it has the same schedule name.
     /// </summary>
     public ulong FirstNumber { get; set; }
 

@@ -37,7 +37,10 @@ public sealed class ModelSettings
 
     public ModelMap? Rate => _map["rate"] as ModelMap;
 
-    /// <summary>Whether unique keys are derived from payloads. The model supports only the pointer <c>/k</c>.</summary>
+    /// <summary>
+    /// Whether the queue derives unique keys from job payloads. The model supports only deriving them from the field <c>k</c>
+    /// (JSON pointer <c>/k</c>).
+    /// </summary>
     public bool UniqueBy { get; private set; }
 
     public RetryPolicy? Retry { get; private set; }

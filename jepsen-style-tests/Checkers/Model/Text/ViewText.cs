@@ -155,7 +155,7 @@ public static class ViewText
                 + $"checksum {Primitives.Crc32C.Compute(payload):x8}"
             : Encoding.UTF8.GetString(payload);
 
-    /// <summary>Returns whether a value is so long that the response to a command omits it.</summary>
+    /// <summary>Returns whether a payload or result is so long that the response to a command omits it.</summary>
     internal static bool IsLong(string text) =>
         text.Contains(TruncationMarker, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.MaxInlineBytes;
 

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Checks P7 on every lease in a replayed log: a job starts only if the number of jobs ahead of it in its group is below the
-/// group's concurrency.
+/// Checks group ordering (property P7) on every lease in a replayed log: a job starts only if the number of jobs ahead of it in
+/// its group is below the group's concurrency.
 /// </summary>
 /// <remarks>
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The check uses only job state that clients

@@ -3,8 +3,9 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Checks P4 on every job change in a replayed log: a unique key has at most one holder per queue. The holder is derived from the
-/// job's <c>until</c> and its client-visible state, not from the model's own index of keys.
+/// Checks property P4 on every job change in a replayed log: at most one job per queue holds a unique key. The holder is derived
+/// from the job's <c>until</c> option, which sets how long the key is held, and its client-visible state, not from the model's
+/// own index of keys.
 /// </summary>
 public static class UniqueWatch
 {
@@ -26,7 +27,8 @@ public static class UniqueWatch
     }
 
     /// <summary>
-    /// Returns whether the job holds its unique key. A dead letter or a moved job shows its key but does not hold it.
+    /// Returns whether the job holds its unique key, which makes other jobs with that key duplicates. The copy of a dead-lettered
+    /// or moved job has a key but never holds it.
     /// </summary>
     public static bool Holds(ModelJob job, long nowMs)
     {

@@ -6,16 +6,16 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Tracks which nodes have intact copies, so that a run never injects more corruption than the guarantees cover. README.md in
-/// this folder states the rule and why it is sufficient.
+/// Tracks which nodes have intact copies of the data, so that a run never injects more corruption than the guarantees cover.
+/// Simulation/README.md states the rule and why it is sufficient.
 /// </summary>
 internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
 {
     private readonly LogIndex[] _committed = new LogIndex[shards];
 
     /// <summary>
-    /// The nodes that do not count as intact. Initially this is every node, because a node cannot vote until it has received the
-    /// cluster's first entry.
+    /// The nodes that do not count as holding an intact copy of the data. Initially this is every node, because a node cannot
+    /// vote until it has received the cluster's first entry.
     /// </summary>
     private readonly Dictionary<NodeId, Impairment> _impairments = cluster.Nodes.ToDictionary(
         node => node.Id,
@@ -33,7 +33,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     public int TailsLost { get; private set; }
 
     /// <summary>
-    /// Whether the cluster has finished bootstrapping, meaning that a majority of the nodes has been intact at some point.
+    /// Whether the cluster has finished bootstrapping, meaning that at some point a majority of the nodes could vote and had
+    /// intact copies of all committed entries.
     /// </summary>
     public bool HasBegun { get; private set; }
 
@@ -121,14 +122,15 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
 
     /// <summary>
     /// Returns null if data on the victim's disk may be corrupted; otherwise the reason why not. In addition to the conditions of
-    /// <c>Refuses</c>, the log must be synced in quorum-memory mode, because recovery would mistake corruption in the unsynced
-    /// part for a torn write.
+    /// <c>Refuses</c>, if nodes acknowledge entries before syncing them, the victim's log must be fully synced. Recovery would
+    /// mistake corruption in the unsynced part for a torn write.
     /// </summary>
     public string? RefusesCorruption(SimulatedNode victim) => LosesTail(victim) ? "its log is not synced" : Refuses(victim);
 
     /// <summary>
-    /// Returns null if the victim may lose power; otherwise the reason why not. In quorum-memory mode, a power loss can destroy
-    /// acknowledged entries, so it is allowed only if a majority of other nodes have them.
+    /// Returns null if the victim may lose power; otherwise the reason why not. If nodes acknowledge entries before syncing them
+    /// (quorum-memory mode), a power loss can destroy acknowledged entries, so it is allowed only if a majority of other nodes
+    /// have them.
     /// </summary>
     public string? RefusesPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Refuses(victim) : null;
 
@@ -150,12 +152,12 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     private bool LosesTail(SimulatedNode victim) => RepliesFromMemory && StoredCopies.HasUnsyncedLog(victim.Disk);
 
     /// <summary>
-    /// Returns null if, after this corruption, a start would still find the newest hard state or detect that it may be lost.
-    /// Otherwise returns the reason: an older copy would be mistaken for the newest.
+    /// Returns null if this corruption of the hard state (term and vote) may be injected: a restarting node would still find the
+    /// newest copy, or detect that it may be lost. Otherwise returns the reason: an older copy would be mistaken for the newest.
     /// </summary>
     /// <remarks>
-    /// The newest copy in one file may be corrupted in any way while the other file also has it, and may be invalidated if the
-    /// other copy is already invalid.
+    /// The hard state is stored in two files. The newest copy in one file may be corrupted in any way while the other file also
+    /// has it. If the other file's copy is already invalid, only detectable corruption is allowed.
     /// </remarks>
     public static string? RefusesHardState(FakeDisk disk, HardStateCorruption corruption)
     {

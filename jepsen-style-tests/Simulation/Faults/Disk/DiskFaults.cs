@@ -72,7 +72,7 @@ internal sealed class DiskFaults(FaultContext context)
         return null;
     }
 
-    /// <summary>Returns the end of the fault on the node's own clock.</summary>
+    /// <summary>Returns the time at which the fault ends, converted to the node's own clock.</summary>
     private long EndOf(FaultEvent fault, SimulatedNode node) => node.Clock.ToOwn(context.Now + (fault.DurationMs * 1000));
 
     private string? Fail(DiskOperation operation, FaultEvent fault, SimulatedNode node)

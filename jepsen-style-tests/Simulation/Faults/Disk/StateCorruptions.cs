@@ -63,8 +63,9 @@ internal sealed class StateCorruptions
     }
 
     /// <summary>
-    /// Returns whether a node may stop because of a divergence. It may if its state is the corrupt one, or if it will replay the
-    /// log, as correct nodes also do when no majority can decide.
+    /// Returns whether it is legitimate for the node to stop because its state differs from that of its peers. It is if the node
+    /// has the corrupt state, or if it stops to rebuild its state from the log, which correct nodes also do when no majority
+    /// agrees on a state.
     /// </summary>
     public bool MayStop(SimulatedNode node)
     {

@@ -40,7 +40,8 @@ internal static class StoredCopies
             .Any(name => name.EndsWith(".seg", StringComparison.Ordinal) && disk.UnsyncedPages($"/data/wal/{name}").Count > 0);
 
     /// <summary>
-    /// Returns whether each slot has an intact copy of the term and vote, and the newest copy is not flagged as lost.
+    /// Returns whether the stored term and vote are usable. Each of the two slots that are written alternately must be intact in
+    /// at least one hard state file, and the newest copy must not carry the flag that marks the term and vote as lost.
     /// </summary>
     public static bool HasIntactHardState(FakeDisk disk)
     {
@@ -53,7 +54,9 @@ internal static class StoredCopies
             ) == 0;
     }
 
-    /// <summary>Returns the newest intact copy in one file, or an empty array if there is none.</summary>
+    /// <summary>
+    /// Returns the newest intact copy of the term and vote in one hard state file, or an empty array if there is none.
+    /// </summary>
     public static byte[] NewestHardState(byte[] file) =>
         Enumerable.Range(0, Slots).Select(slot => Slot(file, slot).ToArray()).Where(copy => IsHardState(copy)).MaxBy(GenerationOf)
         ?? [];
@@ -72,7 +75,9 @@ internal static class StoredCopies
             && BinaryPrimitives.ReadUInt32LittleEndian(content[covered..]) == Crc32C.Compute(content[..covered]);
     }
 
-    /// <summary>Returns the bytes of one copy, intact or not, or null if it has not been written yet.</summary>
+    /// <summary>
+    /// Returns the bytes of one stored copy of the term and vote, intact or not, or null if that copy has not been written yet.
+    /// </summary>
     public static byte[]? HardStateAt(FakeDisk disk, int file, int slot)
     {
         if (!disk.FileExists(HardStates[file]))
@@ -82,7 +87,8 @@ internal static class StoredCopies
     }
 
     /// <summary>
-    /// Returns the generation of the hard state stored in this file and slot, or 0 if it is missing or corrupt.
+    /// Returns the generation (the write counter) of the term and vote stored in this file and slot, or 0 if that copy is missing
+    /// or corrupt.
     /// </summary>
     public static long GenerationAtSlot(FakeDisk disk, int file, int slot) =>
         HardStateAt(disk, file, slot) is { } copy && IsHardState(copy) ? GenerationOf(copy) : 0;

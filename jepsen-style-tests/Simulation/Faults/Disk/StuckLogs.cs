@@ -30,7 +30,7 @@ internal sealed class StuckLogs
 
     private static bool IsStored(SimulatedNode node, ShardId shard, LogIndex index)
     {
-        // An entry that is no longer in the log is covered by a checkpoint.
+        // An entry that is no longer in the log has been replaced by a checkpoint, so it counts as stored.
         if (node.Node!.Parts.Shared.Wal.LocationOf(shard, index) is not { } position)
             return true;
         return position.Path is not null && node.Disk.IsDurable(position.Path, position.Offset, position.Bytes);

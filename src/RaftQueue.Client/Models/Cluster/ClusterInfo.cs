@@ -10,7 +10,10 @@ public sealed record ClusterInfo
 
     public string? Version { get; init; }
 
-    /// <summary>The node's <c>Durability</c> setting, which determines what an acknowledgment guarantees.</summary>
+    /// <summary>
+    /// The node's <c>Durability</c> setting: <c>quorum-fsync</c> if a write is acknowledged once a majority has synced it to
+    /// disk, or <c>quorum-memory</c> if it is acknowledged once a majority has received it.
+    /// </summary>
     public string? Durability { get; init; }
 
     public IReadOnlyList<ShardInfo> Shards { get; init; } = [];

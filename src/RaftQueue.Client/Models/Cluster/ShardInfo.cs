@@ -25,7 +25,9 @@ public sealed record ShardInfo
 
     public IReadOnlyList<ClusterMember> Members { get; init; } = [];
 
-    /// <summary>The progress of a state transfer to the responding node, or null if there is none.</summary>
+    /// <summary>
+    /// The responding node's progress in fetching the shard's state from another node, or null if it is not fetching.
+    /// </summary>
     public StateTransfer? Transfer { get; init; }
 
     /// <summary>

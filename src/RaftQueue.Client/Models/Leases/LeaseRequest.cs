@@ -27,7 +27,9 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
     [JsonPropertyName("pullAheadMs")]
     public TimeSpan? PullAhead { get; init; }
 
-    /// <summary>The outcomes to apply before leasing, if any.</summary>
+    /// <summary>
+    /// The acks, nacks and reschedules of the worker's finished jobs, if any. The server applies them before it leases new jobs.
+    /// </summary>
     [JsonInclude]
     internal LeaseItems? Finish { get; init; }
 }

@@ -3,7 +3,9 @@ namespace RaftQueue.Client;
 /// <summary>The status of an ack, nack, extend, release or reschedule.</summary>
 public enum LeaseStatus
 {
-    /// <summary>The operation may or may not have taken effect. Only returned after the retry period has elapsed.</summary>
+    /// <summary>
+    /// The operation may or may not have taken effect. Only returned after the client has retried for <c>WorkerRetryFor</c>.
+    /// </summary>
     Unknown,
 
     /// <summary>The operation took effect, either now or in an earlier attempt.</summary>
@@ -14,7 +16,9 @@ public enum LeaseStatus
     /// </summary>
     LeaseLost,
 
-    /// <summary>The operation had no effect and can be retried. Only returned after the retry period has elapsed.</summary>
+    /// <summary>
+    /// The operation had no effect and can be retried. Only returned after the client has retried for <c>WorkerRetryFor</c>.
+    /// </summary>
     NotApplied,
 
     /// <summary>

@@ -1,6 +1,8 @@
 namespace RaftQueue.Client;
 
-/// <summary>A named limit that has no free permit and holds ready jobs of a queue back.</summary>
+/// <summary>
+/// A named rate or concurrency limit that is exhausted, and therefore keeps ready jobs of a queue from being leased.
+/// </summary>
 public sealed record HoldingLimit
 {
     /// <summary>

@@ -20,7 +20,8 @@ public ref struct DeadLetterCommand
     public JobReason Reason;
 
     /// <summary>
-    /// An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>.
+    /// An 8-byte hash of the name of each queue in which the job has died, including the queue of <see cref="Origin"/>. It keeps
+    /// a job from cycling between dead-letter queues.
     /// </summary>
     public ReadOnlySpan<byte> DiedIn;
     public int AttemptCount;

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One item of a <see cref="TokenCommand"/>.</summary>
+/// <summary>
+/// The part of an ack, nack, extend, release or reschedule command (<see cref="TokenCommand"/>) that applies to one lease.
+/// </summary>
 public interface ITokenItem<TSelf>
     where TSelf : ITokenItem<TSelf>, allows ref struct
 {

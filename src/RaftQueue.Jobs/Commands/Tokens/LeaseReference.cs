@@ -9,7 +9,8 @@ namespace RaftQueue.Jobs.Commands;
 public readonly record struct LeaseReference(long Slot, ulong Sequence, ulong Fence)
 {
     /// <summary>
-    /// The number of array elements that a lease reference occupies at the start of each item of a token command.
+    /// The number of array elements (slot, sequence and fencing token) that identify the lease at the start of each item of an
+    /// ack, nack or similar command.
     /// </summary>
     internal const int FieldCount = 3;
 

@@ -125,8 +125,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         if (record.HasSucceeded)
             return JobState.Succeeded;
 
-        // A dependent that is neither blocked nor finished may have been released by a failure (onDependencyFailure: run). It
-        // keeps showing that failure even if the dependency has since been retried.
+        // A job that is neither blocked nor finished may have been unblocked by the failure of this dependency
+        // (onDependencyFailure: run). The job keeps showing that failure even if the dependency has since been retried.
         bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
         if (record.Status != DependencyStatus.Pending || isReleased)
             return record.WasCancelled ? JobState.Cancelled : JobState.Dead;

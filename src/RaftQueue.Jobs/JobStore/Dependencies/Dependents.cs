@@ -172,7 +172,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
             if (record.IsFinal)
-                // A hold that expires immediately frees the record if it was only just created.
+                // The outcome is final, so no subscription is needed. Retain the record until now only, so that a timer frees it
+                // if nothing else references it.
                 _dependencies.Hold(slot, _entry.Now);
             else
                 _dependencies.AddShard(slot, link);
@@ -210,8 +211,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
 
     /// <summary>
-    /// Returns the slot of the record for a job of this shard, creating the record if necessary. The id need not refer to an
-    /// existing job.
+    /// Returns the slot of the <c>DependencyRecord</c> that tracks the outcome of a job of this shard, creating the record if
+    /// necessary. If the job does not exist, the new record marks it as permanently failed.
     /// </summary>
     private long FindOrAdd(in JobId id)
     {

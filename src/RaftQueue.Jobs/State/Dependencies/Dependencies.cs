@@ -17,7 +17,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// </summary>
     private const long HoldBit = 1L << 47;
 
-    private readonly OrderedTree _index = new(pages, PageNumber.Root, header); // (sequence or number, indexing, slot)
+    // Entries: (job sequence or record number, which of the two it is, record slot)
+    private readonly OrderedTree _index = new(pages, PageNumber.Root, header);
     private readonly OrderedTree _links = new(pages, PageNumber.Root, header + OrderedTree.HeaderSize);
     private readonly RecordSlab _records = new(
         pages,
@@ -47,7 +48,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// </summary>
     public bool TryFindCurrent(ulong sequence, out long slot) => TryFind(sequence, DependencyIndexing.Current, out slot);
 
-    /// <summary>Adds a record without references; the caller adds the first one.</summary>
+    /// <summary>
+    /// Stores a new dependency record and returns its slot. Its reference count is 0, so the caller must add the first reference.
+    /// </summary>
     public long Add(DependencyRecord record, ReadOnlySpan<byte> result)
     {
         long slot = _records.Allocate();
@@ -164,7 +167,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Extends all holds, including those that are overdue, until <paramref name="untilMs"/>. Reads every timer.
+    /// Extends the temporary retention of job outcomes (see <c>Hold</c>) until <paramref name="untilMs"/>, even where it has
+    /// already run out. This scans every timer of the shard.
     /// </summary>
     public void RenewHolds(long untilMs)
     {
@@ -180,8 +184,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Handles a due dependency timer and gets the next link to notify. Returns false, and removes the timer, if all links have
-    /// been notified or the timer ends a hold.
+    /// Handles a due dependency timer and gets the next subscriber to notify of a status change. Returns false, and removes the
+    /// timer, if all subscribers have been notified or the timer only ends the temporary retention of a job's outcome.
     /// </summary>
     public bool TryTakeNext(in TreeEntry timer, out long slot, out DependencyLink link)
     {
@@ -191,7 +195,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         if (slot == timer.Value && TryNextLink(slot, ref link))
         {
             record.LastNotified = link.Entry;
-            // This cannot release the last reference, because the timer still holds one.
+            // The reference count cannot reach zero here, because the timer still holds a reference to the record.
             if (record.IsFinal && _links.Remove(link.Entry) && link.IsRemote)
                 record.References--;
             _records.Write(slot, record);
@@ -208,7 +212,10 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         return false;
     }
 
-    /// <summary>Moves to the record's next link; from the default, to its first. Jobs of this shard come first.</summary>
+    /// <summary>
+    /// Advances <c>link</c> to the next subscriber of a dependency. Pass the default value to get the first. Jobs of this shard
+    /// come before subscriptions by other shards.
+    /// </summary>
     public bool TryNextLink(long slot, ref DependencyLink link)
     {
         bool isFound = _links.TryNext(link.Entry with { Time = slot }, out TreeEntry next) && next.Time == slot;

@@ -3,8 +3,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>A subscription to the status of a dependency: by a job of this shard, or by a record in another shard.</summary>
-/// <param name="Entry">(slot of the record, dependent and flags, the dependent's slot or the other shard).</param>
+/// <summary>A subscription to the status of a dependency, by a job of this shard or by another shard.</summary>
+/// <param name="Entry">
+/// The tree entry, which holds the slot of the dependency's record, the subscriber's id with flags, and either the dependent
+/// job's slot or the subscribing shard.
+/// </param>
 internal readonly record struct DependencyLink(TreeEntry Entry)
 {
     /// <summary>
@@ -14,7 +17,9 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
 
     public bool IsRemote => (Entry.Sequence & RemoteBit) != 0;
 
-    /// <summary>The dependent's sequence, or the number of the record in the other shard.</summary>
+    /// <summary>
+    /// The sequence number of the dependent job or, if another shard subscribed, the number of that shard's dependency record.
+    /// </summary>
     public ulong Dependent => (ulong)(Entry.Sequence & ~RemoteBit) >> 1;
 
     /// <summary>The dependent has <c>onDependencyFailure: run</c>.</summary>

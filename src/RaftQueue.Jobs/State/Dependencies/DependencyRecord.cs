@@ -21,11 +21,16 @@ internal struct DependencyRecord
     /// <summary>For a job of another shard, the version of the newest report. Messages between shards can be reordered.</summary>
     public ulong Version;
 
-    /// <summary>The last link that was notified of the current status.</summary>
+    /// <summary>
+    /// Identifies the last subscriber that was notified of the current status, so that notification can resume after it.
+    /// </summary>
     private long _notifiedSequence;
     private UInt48 _notifiedValue;
 
-    /// <summary>When the hold on this record ends, in Unix milliseconds; 0 if there is none.</summary>
+    /// <summary>
+    /// The time, in Unix milliseconds, until which the record is retained for a dependent job that is about to be enqueued, or 0
+    /// if there is none.
+    /// </summary>
     public UInt48 HeldUntil;
 
     /// <summary>

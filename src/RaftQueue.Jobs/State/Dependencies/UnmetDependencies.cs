@@ -3,10 +3,13 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// For each job, the dependencies that keep it from running. The entries are maintained in every state of the job, also while it
-/// is dead, so that a retry needs one lookup however many dependencies the job has.
+/// For each job, the dependencies that keep it from running. The entries are maintained in every job state, even while the job is
+/// dead, so that a retry needs only one lookup regardless of the number of dependencies.
 /// </summary>
-/// <param name="tree">(dependent, reason and the record's number, slot of the record).</param>
+/// <param name="tree">
+/// One entry per unmet dependency: the waiting job, the reason combined with the dependency record's number, and that record's
+/// slot.
+/// </param>
 internal sealed class UnmetDependencies(OrderedTree tree)
 {
     private const int ReasonShift = 52;

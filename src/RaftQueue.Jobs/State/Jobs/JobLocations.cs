@@ -92,8 +92,10 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
 
     /// <summary>Updates the location of a job's record.</summary>
     /// <param name="slot">A slot that is in use.</param>
-    /// <param name="location">A blob that is stored in a cell.</param>
-    /// <param name="isBuffered">Whether to buffer the update, which does not pay off in a small state.</param>
+    /// <param name="location">The new location, which must be within one page, not a chain of pages.</param>
+    /// <param name="isBuffered">
+    /// Whether to buffer the update and write it later with others for the same page. This pays off only in a large state.
+    /// </param>
     public void Set(long slot, BlobRef location, bool isBuffered)
     {
         RemoveBuffered(slot);

@@ -48,8 +48,8 @@ internal struct JobRecord
     public UInt48 Time;
 
     /// <summary>
-    /// For a ready, leased or finished job, the slot of its predecessor in the state's list, or 0 at the head. For a job that is
-    /// blocked by its group or is ready with limits, its turn in the wait list.
+    /// For a ready, leased or finished job, the slot of the previous job in that state's linked list, or 0 at the head. For a job
+    /// in the wait list of a group or of named limits, the field instead holds the arrival number that orders that list.
     /// </summary>
     public UInt48 Previous;
     public UInt48 Next;
@@ -69,7 +69,9 @@ internal struct JobRecord
     /// <summary>The fencing token of the last lease, or 0 if the job was never leased.</summary>
     public ulong Fence;
 
-    /// <summary>Whether the job is blocked on its dependencies. Such a job has not been leased in this run.</summary>
+    /// <summary>
+    /// Whether the job is blocked on its dependencies. Such a job has not been leased since it was enqueued or last restarted.
+    /// </summary>
     public readonly bool AwaitsDependencies => State == JobState.Blocked && Reason == JobReason.AwaitsDependencies;
 
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
@@ -106,8 +108,8 @@ internal struct JobRecord
     }
 
     /// <summary>
-    /// Whether the job acquired its group slot only because it was leased before its due time. Releasing the job then frees the
-    /// slot.
+    /// Whether the job counts against its group's concurrency only because it was leased before its due time. If the worker
+    /// releases the job, another job of the group can take its place.
     /// </summary>
     public bool BorrowsGroupSlot
     {

@@ -189,7 +189,10 @@ internal sealed class JobTable : IDisposable
         return RareFields.Read(bytes).Limits;
     }
 
-    /// <summary>Replaces the job's rare fields with a new blob. The fields may point into a copy of the old blob.</summary>
+    /// <summary>
+    /// Replaces the job's optional fields with a new blob and frees the old one. <c>fields</c> may contain spans that <c>Rare</c>
+    /// returned, because those point into a copy of the old blob.
+    /// </summary>
     public void SetRare(ref JobRecord job, scoped in RareFields fields, int district = 0)
     {
         FreeBlob(job.Rare);

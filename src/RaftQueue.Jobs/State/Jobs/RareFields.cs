@@ -37,7 +37,8 @@ internal ref struct RareFields
     public JobReference MovedTo;
 
     /// <summary>
-    /// For a dead letter, see <see cref="Commands.DeadLetterCommand.DiedIn"/>. Stored only with <see cref="Origin"/>.
+    /// For a job in a dead-letter queue, the name hashes of the queues in which it has died (see
+    /// <see cref="Commands.DeadLetterCommand.DiedIn"/>). Stored only if <see cref="Origin"/> is set.
     /// </summary>
     public ReadOnlySpan<byte> DiedIn;
     public ReadOnlySpan<byte> Group;

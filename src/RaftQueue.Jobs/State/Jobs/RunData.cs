@@ -14,7 +14,9 @@ namespace RaftQueue.Jobs.State;
 internal sealed class RunData(BlobStore blobs)
 {
     private const int HeaderBytes = 1 + (5 * VarInt.MaxBytes);
-    private const byte HasLeaseKey = 1 << 7; // A flag in the byte that holds the attempt count.
+
+    // Set in the byte that holds the attempt count if the lease has an idempotency key.
+    private const byte HasLeaseKey = 1 << 7;
     private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
     private const ulong SameWorker = 0;
     private const int InitialBytes = 1024;
@@ -155,7 +157,10 @@ internal sealed class RunData(BlobStore blobs)
 
     public void SetResult(ReadOnlySpan<byte> result) => _result = Store(result);
 
-    /// <summary>Writes the data to a new blob in the given district and frees <paramref name="old"/>.</summary>
+    /// <summary>
+    /// Writes the data to a new blob and frees <paramref name="old"/>. <c>district</c> selects the group of pages in which the
+    /// blob is stored.
+    /// </summary>
     public BlobRef Save(BlobRef old, int district = 0)
     {
         ReadOnlySpan<byte> encoded = Encode();

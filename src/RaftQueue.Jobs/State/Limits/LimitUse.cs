@@ -17,7 +17,10 @@ internal struct LimitUse
     /// </summary>
     public long Running;
 
-    /// <summary>The token bucket's debt at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
+    /// <summary>
+    /// How much of the rate's token bucket was consumed and not yet refilled at <see cref="DebtAt"/> (see
+    /// <see cref="RateLimit"/>).
+    /// </summary>
     public long Debt;
     public long DebtAt;
 

@@ -26,17 +26,24 @@ internal sealed partial class LimitUses
     private const long UnusedMs = 1_000;
 
     /// <summary>
-    /// Permits that arrive too late for a lease request that found none are kept for the next poll, for at most this time.
+    /// The maximum time for which a shard keeps borrowed permits that arrived too late for a lease request, so that the worker's
+    /// next request can use them.
     /// </summary>
     private const long NextPollMs = 5 * UnusedMs;
 
     /// <summary>A request for permits that has had no response for this long is repeated.</summary>
     private const long RequestRetryMs = 60_000;
 
-    /// <summary>How long the home shard's own workers have to acquire a permit before it is lent to another shard.</summary>
+    /// <summary>
+    /// How long the shard that manages a cluster-wide limit offers a free permit to its own workers before lending it to another
+    /// shard.
+    /// </summary>
     private const long OwnTurnMs = 20;
 
-    /// <summary>A shard prefetches as many rate permits as it used within this time, to cover the round trip.</summary>
+    /// <summary>
+    /// A shard borrows extra rate permits in advance, about as many as it used within this time, so that jobs need not wait for
+    /// the round trip to the shard that manages the limit.
+    /// </summary>
     private const long PrefetchMs = 100;
 
     /// <summary>Returns whether the limit is cluster-wide and its home is another shard.</summary>
@@ -169,7 +176,8 @@ internal sealed partial class LimitUses
         (use.Started, use.Wanted) = (0, 0);
         if (wanted > 0 && HasRemoteHome(name))
         {
-            // Jobs that were leased before the limit was set use up the first permits.
+            // Request extra permits for running jobs that have none, because they were leased before the limit was set. Those
+            // jobs use up the first permits that arrive.
             wanted += Math.Max(0, use.Running - use.Borrowed) + (holdsJobs && use.Claim.ReservesSlot ? 1 : 0);
             report.Requested = Math.Max(0, wanted - use.Spare - use.Requested);
             if (report.Requested > 0 && use.Requested == 0)
@@ -181,7 +189,10 @@ internal sealed partial class LimitUses
             Send(state.ShardOf(name), report);
     }
 
-    /// <summary>How long spare permits are kept: a multiple of <see cref="UnusedMs"/>, the interval of their timer.</summary>
+    /// <summary>
+    /// Returns how long this shard keeps unused borrowed permits before returning them. The result is a multiple of
+    /// <see cref="UnusedMs"/>, the interval at which the timer checks them.
+    /// </summary>
     private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name)
     {
         if (use.AwaitsWorker)
@@ -190,7 +201,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Records that a lease request has seen the spare permits. Those that it leaves unused are returned after the usual time.
+    /// Records that a worker has requested jobs since the unused borrowed permits arrived. Permits that it leaves unused are then
+    /// returned after <c>UnusedMs</c>, instead of being kept longer for that worker.
     /// </summary>
     private static void NoteWorker(ref LimitUse use, long now)
     {
@@ -199,7 +211,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Returns whether this limit is the first, by name, of several cluster-wide limits that the claiming job needs.
+    /// Returns whether the job in <c>claim</c> needs several cluster-wide limits, and the name of this limit sorts first among
+    /// them.
     /// </summary>
     private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
     {
@@ -218,8 +231,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Returns whether the claiming job still needs a permit from another shard for a limit whose name sorts before
-    /// <paramref name="name"/>.
+    /// Returns whether the job in <c>claim</c> still needs a permit from another shard for a limit whose name sorts before
+    /// <paramref name="name"/>. Limits are acquired in name order to prevent deadlock.
     /// </summary>
     private bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
     {
@@ -234,7 +247,10 @@ internal sealed partial class LimitUses
         return false;
     }
 
-    /// <summary>Assigns spare permits to running jobs that have none.</summary>
+    /// <summary>
+    /// Assigns unused borrowed permits to running jobs that have no permit, such as jobs that were leased before the limit was
+    /// set.
+    /// </summary>
     private static void UseSpares(ref LimitUse use)
     {
         long used = Math.Max(0, use.Spare - Math.Max(0, use.Borrowed - use.Running));
@@ -243,8 +259,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Returns how many permits to prefetch. A single start prefetches nothing, so that a slow worker does not withhold permits
-    /// from other shards.
+    /// Returns how many permits to borrow in advance, based on recent job starts. The result is 0 if only one job started
+    /// recently, so that a slow worker does not withhold permits from other shards.
     /// </summary>
     private long PermitsToPrefetch(in LimitUse use, Limit allowed, long now) =>
         Math.Min(StartsSince(use, now - PrefetchMs) - 1, allowed.Concurrency / 2 ?? long.MaxValue);

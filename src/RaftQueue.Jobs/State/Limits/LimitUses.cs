@@ -125,8 +125,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Returns the claim that a job which needs several permits has on this limit, or the default value if there is none or it
-    /// has lapsed.
+    /// Returns the claim on this limit, which entitles a job that needs several limits to reserve a permit. Returns the default
+    /// value if there is no claim or it has expired.
     /// </summary>
     public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now, sequence: 0).Claim;
 
@@ -146,7 +146,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Re-evaluates all held jobs after a setting has changed. Claims are dropped until a lease request renews them.
+    /// After a limit setting has changed, schedules a new check of all jobs that are waiting for a limit. Also drops all permit
+    /// reservations until lease requests renew them.
     /// </summary>
     public void ReevaluateAll(long now)
     {
@@ -211,8 +212,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Returns the limit's usage as seen by the job with this sequence. A claim is omitted if it has lapsed or belongs to that
-    /// job.
+    /// Returns the limit's usage as seen by the job with this sequence number. A permit reservation is omitted if it has expired,
+    /// or if it belongs to that job, which may use the reserved permit.
     /// </summary>
     private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
     {
@@ -338,7 +339,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         Math.Min(rate.Permits - use.Unreported - StartsSince(use, now - rate.PerMs), rate.Available(DebtOf(use, rate, now)));
 
     /// <summary>
-    /// Returns the current debt. Debt left from an earlier, longer rate is capped at the maximum for this rate.
+    /// Returns how much of the rate's token bucket is currently consumed. An amount left over from an earlier rate setting is
+    /// capped at the size of the current bucket.
     /// </summary>
     private static long DebtOf(in LimitUse use, RateLimit rate, long now) =>
         rate.DebtAfter(Math.Min(use.Debt, rate.Burst * rate.PerMs), now - use.DebtAt);
@@ -354,8 +356,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (use.Starts.IsNone)
             use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
-        // Cluster-wide limits already lose a round trip of throughput per interval, so they use a finer history, which loses less
-        // to rounding.
+        // A cluster-wide limit already loses throughput to one round trip between shards per interval. Its start history
+        // therefore uses twice as many buckets, so that less is lost to rounding start times.
         int groups = allowed.IsClusterWide ? 2 * StartHistory.BucketsPerSpan : StartHistory.BucketsPerSpan;
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }

@@ -10,7 +10,8 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
 {
-    // The key's sequence is twice the job's, plus one for a selected job. The value is the job's slot.
+    // Each entry's sequence field is the job's sequence number shifted left by one bit; the low bit is set if the operation must
+    // process the job. The value is the job's slot.
     private readonly LsmTree _tree = new(pages, headerPage, 0);
 
     /// <summary>Finds the entry for a job. Returns false if there is none.</summary>

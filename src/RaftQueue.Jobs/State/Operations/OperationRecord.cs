@@ -31,7 +31,7 @@ internal struct OperationRecord
     public BulkAction Action;
     public OperationPhase Phase;
 
-    /// <summary>Slot of the running operation that has the next turn, 0 for none.</summary>
+    /// <summary>The slot of the next running operation in round-robin order, or 0 if there is none.</summary>
     public UInt48 Next;
 
     /// <summary>When the finished operation's record is removed, or 0 while it is running.</summary>
@@ -53,7 +53,8 @@ internal struct OperationRecord
     public OperationStage Stage;
 
     /// <summary>
-    /// Whether the scan has a position in this stage (see <see cref="AfterSequence"/> and <see cref="Cursor"/>).
+    /// Whether the scan of the current list or tree has started, so that <see cref="AfterSequence"/> and <see cref="Cursor"/> are
+    /// valid.
     /// </summary>
     public bool HasPosition;
 

@@ -101,7 +101,7 @@ internal sealed class Operations
         return false;
     }
 
-    /// <summary>Returns the operation that has waited longest for a turn, and moves it to the back.</summary>
+    /// <summary>Returns the next operation to work on in round-robin order, and moves it to the back.</summary>
     public RunningOperation NextTurn()
     {
         RunningOperation next = _running[0];
@@ -126,7 +126,10 @@ internal sealed class Operations
         }
     }
 
-    /// <summary>Counts a job that has entered a state, possibly ahead of a scan's cursor.</summary>
+    /// <summary>
+    /// Counts a job that was added or changed state, for each operation that is scanning its queue. The scan does one extra step
+    /// per such job, because the job may lie ahead of its cursor.
+    /// </summary>
     public void CountArrival(uint queue)
     {
         foreach (RunningOperation operation in _running)
@@ -180,7 +183,8 @@ internal sealed class Operations
     }
 
     /// <summary>
-    /// Whether a cancel that was accepted after this retry or redrive would match the job once it is ready again.
+    /// Returns whether a bulk cancel that was accepted after the bulk retry or redrive <c>retry</c> would match the job once it
+    /// is ready again.
     /// </summary>
     public bool IsOverruled(RunningOperation retry, JobRecord job)
     {

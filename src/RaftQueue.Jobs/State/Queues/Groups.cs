@@ -15,9 +15,10 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    private readonly OrderedTree _holders = new(pages, queue, headerOffset); // (group, the job's sequence)
+    // The jobs that hold a group slot, keyed by (group, the job's sequence number).
+    private readonly OrderedTree _holders = new(pages, queue, headerOffset);
 
-    // (group, the job's arrival number in the wait list)
+    // The jobs that are waiting for a group slot, keyed by (group, arrival number in the wait list).
     private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
@@ -57,6 +58,9 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
         return (waits ? _waiting : _holders).TryNext(after, out at) && at.Time == group;
     }
 
-    /// <summary>Finds the next waiting job, in (group, turn) order, after an entry that need not exist any more.</summary>
+    /// <summary>
+    /// Finds the waiting job that follows <c>after</c>, ordered by group and then by arrival in the group's wait list. It works
+    /// even if <c>after</c> has since been removed.
+    /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waiting.TryNext(after, out next);
 }

@@ -9,10 +9,12 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    // Per-limit values, as (limit, field and upper half of the value, lower half of the value). A value of zero has no entry.
+    // Stores each limit's `Field` values. A value is split across the entry: (limit, field id with the value's upper half, the
+    // value's lower half). A value of zero has no entry.
     private readonly OrderedTree _values = new(pages, queue, headerOffset);
 
-    // (0, complement of the number of ready jobs, limit), so the limit with the most jobs is first.
+    // Ranks the limits by their number of ready jobs. Entries are (0, complement of that number, limit), so the limit with the
+    // most jobs sorts first.
     private readonly OrderedTree _ranking = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
     private enum Field

@@ -18,20 +18,22 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     private const int NumbersField = CountsField + LimitCounts.HeaderSize;
     private const int NumbersSize = 4 * sizeof(long);
 
-    // The partitions of _ordered, each of which is sorted in delivery order.
+    // Key prefixes that divide the `_ordered` tree into three lists, each sorted in delivery order.
     private const long AllJobs = 0;
     private const long AllHeads = 1;
     private const long HeadsWithSeveralLimits = 2;
 
-    private readonly OrderedTree _waitLists = new(pages, queue, headerOffset); // (wait list, order, slot) for every job
+    // Every job, as (wait list id, delivery order, job slot).
+    private readonly OrderedTree _waitLists = new(pages, queue, headerOffset);
 
-    // (0, order, slot) for the head of each open wait list
+    // The first job of each wait list that lease requests may try, as (0, delivery order, job slot).
     private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
-    // (limit, order, slot) for the head of each held wait list
+    // The first job of each wait list that is waiting for an exhausted limit, as (limit, delivery order, job slot).
     private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
 
-    // (partition, order, slot) for all jobs, all wait list heads, and the heads that need several limits
+    // Three lists in one tree, as (list, delivery order, job slot): all jobs, the first job of each wait list, and those first
+    // jobs that need several limits.
     private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize));
     private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
 
@@ -47,14 +49,20 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
         set => _numbers.SetInt64(0, value);
     }
 
-    /// <summary>The slot of the ready job that may claim permits (see <see cref="PermitReservations"/>); 0 for none.</summary>
+    /// <summary>
+    /// The slot of the ready job for which permits may be reserved because it needs several limits (see
+    /// <see cref="PermitReservations"/>), or 0 if there is none.
+    /// </summary>
     public long Nominee
     {
         get => _numbers.GetInt64(8);
         set => _numbers.SetInt64(8, value);
     }
 
-    /// <summary>When a lease request last chose or renewed the <see cref="Nominee"/>, in Unix ms.</summary>
+    /// <summary>
+    /// When a lease request last chose or confirmed the job for which permits may be reserved (<see cref="Nominee"/>), in Unix
+    /// ms.
+    /// </summary>
     public long NominatedAt
     {
         get => _numbers.GetInt64(16);
@@ -62,8 +70,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     }
 
     /// <summary>
-    /// Whether a job that needs fewer permits has overtaken the <see cref="Nominee"/>, so that permits are reserved for it. The
-    /// flag stays set even if the nominee's claims lapse.
+    /// Whether a later job that needs fewer permits has overtaken the job in <see cref="Nominee"/>, so that permits are now
+    /// reserved for that job. The flag stays set even if the reservations expire.
     /// </summary>
     public bool IsOvertaken
     {
@@ -129,20 +137,29 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public bool TryFirst(long waitList, out TreeEntry first) =>
         _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Time == waitList;
 
-    /// <summary>Finds the next job, ordered by wait list, after an entry that need not exist any more.</summary>
+    /// <summary>
+    /// Finds the job that follows <c>after</c>, ordered by wait list and then by delivery order. It works even if <c>after</c>
+    /// has since been removed.
+    /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waitLists.TryNext(after, out next);
 
     public void Open(in TreeEntry first) => _open.Insert(first with { Time = 0 });
 
     public void Hold(long limit, in TreeEntry first) => _held.Insert(first with { Time = limit });
 
-    /// <summary>Removes a wait list from the open set. Returns false if it was not open.</summary>
+    /// <summary>Removes a wait list from the set that lease requests try. Returns false if it was not in that set.</summary>
     public bool Close(in TreeEntry first) => _open.Remove(first with { Time = 0 });
 
-    /// <summary>Removes a limit's hold on a wait list. Returns false if the limit did not hold it.</summary>
+    /// <summary>
+    /// Removes a wait list from the set that is waiting for this limit to have a free permit. Returns false if it was not in that
+    /// set.
+    /// </summary>
     public bool RemoveHold(long limit, in TreeEntry first) => _held.Remove(first with { Time = limit });
 
-    /// <summary>Finds the next job to deliver among the heads of the open wait lists. The entry's time is unused.</summary>
+    /// <summary>
+    /// Finds the next job to deliver among the wait lists that are not waiting for an exhausted limit. The <c>Time</c> field of
+    /// the returned entry is unused.
+    /// </summary>
     public bool TryFirstOpen(out TreeEntry first) => _open.TryFirst(out first);
 
     public bool TryFirstHeld(long limit, out TreeEntry first) =>

@@ -36,7 +36,10 @@ internal struct QueueRecord
 
     public bool Paused;
 
-    /// <summary>The debt of the queue's <c>rate</c> token bucket at <see cref="DebtAt"/> (see <see cref="RateLimit"/>).</summary>
+    /// <summary>
+    /// How much of the queue's <c>rate</c> token bucket was consumed and not yet refilled at <see cref="DebtAt"/> (see
+    /// <see cref="RateLimit"/>).
+    /// </summary>
     public long Debt;
     public long DebtAt;
 

@@ -51,7 +51,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>The queue's stored fields. Call <see cref="QueueTable.MarkDirty"/> after changing them.</summary>
     public QueueRecord Record;
 
-    /// <summary>Whether the queue can be removed: it has been used or deleted, and has no jobs or other state left.</summary>
+    /// <summary>
+    /// Whether the queue can be removed: it has no jobs, settings or other state left, and it has either received a job at some
+    /// time or been deleted.
+    /// </summary>
     public bool IsRemovable =>
         Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false }
         && (Record.EnqueuedTotal > 0 || IsDeleted)
@@ -73,7 +76,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Whether the queue is in the list of queues to be saved.</summary>
     public bool Dirty { get; set; }
 
-    /// <summary>The output, and its generation, in which this queue was last woken. It prevents duplicate wakeups.</summary>
+    /// <summary>
+    /// The <c>ApplyOutput</c> to whose wakeup list this queue was last added, and that output's <c>Generation</c> at the time. It
+    /// keeps the queue from being added twice before the output is cleared.
+    /// </summary>
     public (ApplyOutput? Output, ulong Generation) WokenIn { get; set; }
 
     public ref long Count(JobState state) => ref Record.Counts[(int)state];

@@ -42,7 +42,9 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
         return isFound ? first.Value : 0;
     }
 
-    /// <summary>Finds the next job in delivery order after an entry that need not exist any more.</summary>
+    /// <summary>
+    /// Finds the job that follows <c>after</c> in delivery order. It works even if <c>after</c> has since been removed.
+    /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _tree.TryNext(after, out next);
 
     private static TreeEntry EntryOf(in JobRecord job, long slot) =>

@@ -20,14 +20,16 @@ internal struct StartHistory
     /// </summary>
     public const int BucketsPerSpan = 16;
 
-    /// <summary>The interval to use if the queue has no rate.</summary>
+    /// <summary>The interval from which the bucket length is derived if the queue has no rate limit.</summary>
     private const long DefaultSpanMs = 16_000;
 
     /// <summary>The buckets, oldest first.</summary>
     private BucketList _buckets;
     private int _count;
 
-    /// <summary>Records job starts. <paramref name="spanMs"/> is the <c>perMs</c> of the queue's rate.</summary>
+    /// <summary>
+    /// Records job starts. <paramref name="spanMs"/> is the rate limit's interval, or null if there is no rate limit.
+    /// </summary>
     public void Add(long nowMs, long? spanMs, long starts = 1, int bucketsPerSpan = BucketsPerSpan)
     {
         long span = spanMs ?? DefaultSpanMs;

@@ -124,7 +124,10 @@ internal sealed class Timers(OrderedTree tree)
             MessageCount++;
     }
 
-    /// <summary>Advances to the timer of the next message in the outbox; from the default, to the first.</summary>
+    /// <summary>
+    /// Advances <c>last</c> to the timer that marks the next undelivered message to another shard. Pass the default value to get
+    /// the first.
+    /// </summary>
     public bool TryNextMessage(ref TreeEntry last) => Tree.TryNext(last == default ? BeforeMessages : last, out last);
 
     /// <summary>Whether the message with this number is in the outbox. False for 0.</summary>
@@ -134,7 +137,7 @@ internal sealed class Timers(OrderedTree tree)
         return Tree.TryNext(key, out TreeEntry found) && found.Sequence == key.Sequence;
     }
 
-    /// <summary>Finds the earliest timer after an entry that need not exist.</summary>
+    /// <summary>Finds the first timer that sorts after <c>after</c>, which does not have to be in the tree.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry) => Tree.TryNext(after, out entry);
 
     /// <summary>Finds the earliest timer if it is due.</summary>

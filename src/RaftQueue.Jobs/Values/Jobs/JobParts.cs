@@ -1,8 +1,8 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The optional parts of a job that a view includes in addition to its small fields. Omitted parts are not copied, and an omitted
-/// payload is not even read.
+/// Selects the optional parts to include when a job is read; the job's small fields are always included. Omitted parts are not
+/// copied, and an omitted payload is not even read.
 /// </summary>
 [Flags]
 public enum JobParts : byte

@@ -14,12 +14,21 @@ public enum JobReason : byte
     /// <summary>A worker nacked the job with <c>dead: true</c>.</summary>
     Nacked = 3,
 
-    /// <summary>A blocked job waits for its dependencies; a dead or cancelled job ended because one of them did.</summary>
+    /// <summary>
+    /// For a blocked job, the job is waiting for its dependencies. For a dead or cancelled job, the job ended because one of its
+    /// dependencies failed.
+    /// </summary>
     Dependency = 4,
 
-    /// <summary>The stored form of <see cref="Dependency"/> while the job is blocked. It never appears in views.</summary>
+    /// <summary>
+    /// The value that is stored while a job is blocked on its dependencies. Reads report it as <see cref="Dependency"/>, so
+    /// clients never see it.
+    /// </summary>
     AwaitsDependencies = 5,
 
-    /// <summary>The job is ready but held back by a named limit. This value appears only in views.</summary>
+    /// <summary>
+    /// The job is ready but cannot be leased, because a named rate or concurrency limit is exhausted. This value is computed when
+    /// the job is read, and is never stored.
+    /// </summary>
     Limit = 6,
 }

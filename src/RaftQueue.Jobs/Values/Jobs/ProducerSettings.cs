@@ -1,8 +1,8 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// The settings that a job's producer gave explicitly. A copy of the job in another queue keeps these, and takes the others from
-/// that queue's defaults. The bits are stored in pages.
+/// Flags for the settings that were given explicitly when a job was enqueued. If the job is copied to another queue, the copy
+/// keeps these settings and takes the others from that queue's defaults. The flag values are part of the stored format.
 /// </summary>
 [Flags]
 internal enum ProducerSettings : byte

@@ -328,7 +328,8 @@ public static class JobReplies
     }
 
     /// <summary>
-    /// Writes a page from <see cref="JobStore.TryWriteDependencies"/> that begins at position <paramref name="first"/>.
+    /// Writes one page of a job's dependencies, as encoded by <see cref="JobStore.TryWriteDependencies"/>, with a cursor if more
+    /// follow. <paramref name="first"/> is the position of the page's first dependency in the full list.
     /// </summary>
     public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first)
     {

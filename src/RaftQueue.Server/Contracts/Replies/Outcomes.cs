@@ -128,8 +128,8 @@ internal static class Outcomes
         };
 
     /// <summary>
-    /// Returns the problem for a lease token request in which all tokens failed for the same reason, or null if the response
-    /// should list a result for each token.
+    /// Returns the error response for an ack, nack or similar request in which all lease tokens failed for the same reason, or
+    /// null if the response should list a result for each token.
     /// </summary>
     public static Problem? Refused(TokenResults results) =>
         results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;

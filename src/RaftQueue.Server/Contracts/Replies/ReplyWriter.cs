@@ -260,7 +260,10 @@ public sealed class ReplyWriter : IResettable, IDisposable
         Pack.WriteRaw(encoded);
     }
 
-    /// <summary>Counts a value in the enclosing MessagePack container. In a map, each value counts as one pair.</summary>
+    /// <summary>
+    /// Increments the element count of the enclosing MessagePack array or map, which is written to its header when it is closed.
+    /// In a map, each value counts as one pair.
+    /// </summary>
     private void Count()
     {
         if (_isPack && _depth > 0)

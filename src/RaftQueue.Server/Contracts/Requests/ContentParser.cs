@@ -4,7 +4,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Reads a job's <see cref="ContentField"/>s into <see cref="RequestScratch.Content"/>.</summary>
+/// <summary>
+/// Parses a job's descriptive fields, such as its type, tags and headers (see <see cref="ContentField"/>), and encodes them into
+/// <see cref="RequestScratch.Content"/>.
+/// </summary>
 internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch, ReadOnlyMemory<byte> traceParent)
 {
     private readonly RequestErrors _errors = scratch.Errors;
@@ -40,7 +43,8 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
     }
 
     /// <summary>
-    /// Returns the job's <see cref="JobContent"/>, adding the request's trace context if the job has no headers.
+    /// Returns the job's encoded descriptive fields, such as its type, tags and headers (see <see cref="JobContent"/>). If the
+    /// job has no headers, the request's trace context is added as a header.
     /// </summary>
     public ReadOnlySpan<byte> Finish()
     {

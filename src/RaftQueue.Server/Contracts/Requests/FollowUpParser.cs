@@ -11,7 +11,8 @@ internal sealed class FollowUpParser : IDisposable
 
     private readonly RequestLimits _limits;
 
-    // Separate buffers, because the request's own may hold the finishing job's payload.
+    // Follow-up jobs are parsed into separate buffers, because the request's buffers may still hold the payload of the job that
+    // is being finished.
     private readonly RequestScratch _scratch = new();
     private readonly JobParser _jobs;
 

@@ -50,7 +50,10 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         job.Write(writer);
     }
 
-    /// <summary>Maps a member to the field that it changes. A content type has no effect without a payload.</summary>
+    /// <summary>
+    /// Maps a member of the PATCH body to the job field that it changes. <c>contentType</c> maps to none, because it has no
+    /// effect without a new payload.
+    /// </summary>
     private static ChangedFields FieldOf(string name) =>
         name switch
         {

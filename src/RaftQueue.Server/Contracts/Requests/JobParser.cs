@@ -26,7 +26,10 @@ public sealed class JobParser(
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly ContentParser _content = new(limits, scratch, traceParent);
 
-    /// <summary>All members of an enqueue request. <c>jobs</c> is allowed only at the top level.</summary>
+    /// <summary>
+    /// The member names allowed in the body of an enqueue request. <c>jobs</c>, the list of a batch, is allowed only at the top
+    /// level.
+    /// </summary>
     internal static readonly string[] Members =
     [
         "jobs",

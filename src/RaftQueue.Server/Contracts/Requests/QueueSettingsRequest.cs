@@ -131,12 +131,12 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 FieldReading.Integer(ref reader, _errors, name, 1, RateLimit.MaxPermits);
         }
 
-        // Only a PUT needs both values, because a PATCH is merged into the existing rate.
+        // Only a PUT must specify both `permits` and `perMs`, because a PATCH is merged into the existing rate limit.
         if (replaceAll && !(members.Has("permits"u8) && members.Has("perMs"u8)))
             _errors.Add(rate, "Must have permits and perMs.");
     }
 
-    /// <summary>Validates each default with the rules of the corresponding job field.</summary>
+    /// <summary>Validates a queue's default job settings, each with the rules of the corresponding job field.</summary>
     private void CheckDefaults(scoped ref ValueReader reader, string defaults)
     {
         if (!DefaultNames.TryOpen(ref reader, _errors, defaults, out ObjectMembers members))

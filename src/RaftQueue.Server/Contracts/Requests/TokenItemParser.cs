@@ -46,7 +46,10 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
 
         public LeaseUpdate Update;
 
-        /// <summary>The error in one of the item's values, which makes this token <c>invalid</c>.</summary>
+        /// <summary>
+        /// The validation error in one of the item's values, or null if there is none. It rejects only this lease token, with the
+        /// result <c>invalid</c>, and not the entire request.
+        /// </summary>
         public Problem? Refusal;
     }
 
@@ -73,8 +76,8 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     public void Dispose() => _followUps?.Dispose();
 
     /// <summary>
-    /// Returns a shared instance for problems with the same message. This saves memory if a thousand tokens are rejected for the
-    /// same reason, because their problems are kept until the other tokens have been applied.
+    /// Returns a shared instance for errors with the same message. This saves memory if a thousand lease tokens are rejected for
+    /// the same reason, because their errors are kept until the commands for the valid tokens have been applied.
     /// </summary>
     private Problem Intern(Problem refusal)
     {

@@ -69,7 +69,10 @@ public sealed record ServerOptions
 
     public int ElectionTimeoutMs { get; init; } = 300;
 
-    /// <summary>Whether a write is acknowledged once a majority has received it, before it is on their disks.</summary>
+    /// <summary>
+    /// Whether a write is acknowledged once a majority has received it, before it is synced to their disks. This reduces latency,
+    /// but a power failure can then lose acknowledged writes.
+    /// </summary>
     public bool QuorumMemory { get; init; }
 
     /// <summary>The memory available for caching the pages of the job state. Pages that do not fit stay on disk.</summary>

@@ -90,7 +90,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.Equal(401, (await _http.SendAsync(HttpMethod.Post, "/v1/session", null, null, ("Cookie", cookie[0]))).Status);
         Assert.Equal(401, await GetStatusWithCookieAsync(cookie[0][..^1] + (cookie[0][^1] == '0' ? '1' : '0')));
         string[] parts = cookie[0].Split('=', '.');
-        // The expiry time in the cookie is forged to be later.
+        // A cookie whose expiry time was changed to a later one must be rejected.
         Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}0.{parts[2]}"));
         Assert.Equal(401, await GetStatusWithCookieAsync($"{parts[0]}={parts[1]}"));
         Reply foreign = await _http.PostAsync(

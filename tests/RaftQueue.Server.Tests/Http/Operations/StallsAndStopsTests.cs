@@ -89,8 +89,8 @@ public sealed class StallsAndStopsTests
         node.Host.Server.BeginStop();
         Reply lease = await node.Http.PostAsync("/v1/leases", body, key);
 
-        // With its idempotency key, the request gets the original lease. Without a key it gets 503, so that the client leases the
-        // available job from another node.
+        // The node is stopping. A repeated request with an idempotency key still gets its original lease. Without a key it gets
+        // 503, so that the client leases the available job from another node.
         Assert.Equal(keyed ? 200 : 503, lease.Status);
         if (keyed)
             Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());

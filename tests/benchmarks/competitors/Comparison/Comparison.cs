@@ -74,7 +74,8 @@ internal static class Comparison
         {
             await using IPeer ours = await Peers["raftqueue"](servers, $"row{row}");
             await using IPeer theirs = await Peers[peer](address, $"row{row}");
-            // The first row exercises almost all of the code that the other rows use, so they need less warm-up.
+            // The first benchmark (table row) exercises almost all of the code that the others use, so they need less JIT
+            // warm-up.
             int warmUpRounds = row == 0 ? CallRate.WarmUpRounds : 3;
             (double one, double other) = await CallRate.CompareAsync(
                 warmUpRounds,
@@ -136,7 +137,8 @@ internal static class Comparison
         Task<double> measuring = CallRate.MeasureAsync(Callers, duration, async () =>
         {
             string id = await peer.EnqueueAsync();
-            // The worker may have finished the job before the enqueue returned, so either side may create the completion.
+            // The worker may have finished the job before the enqueue returned, so whichever side comes first creates the job's
+            // TaskCompletionSource.
             await Completion(id).Task;
             finished.TryRemove(id, out _);
             return 1;

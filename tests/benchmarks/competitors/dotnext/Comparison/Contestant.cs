@@ -15,9 +15,11 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
     public static Contestant OnRaftQueue(string program) =>
         new("RaftQueue", plan => new Cluster(program, plan.Directory, plan.Endpoints, settings: ""));
 
-    /// <summary>Returns the job store running on DotNext.</summary>
-    /// <param name="name">The name in the table.</param>
-    /// <param name="unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
+    /// <summary>Returns RaftQueue's job store running on DotNext's Raft implementation.</summary>
+    /// <param name="name">The name in the results table.</param>
+    /// <param name="unmodified">
+    /// Whether to omit <see cref="FlushedLog"/>, which makes followers flush entries before acknowledging them.
+    /// </param>
     public static Contestant OnDotNext(string name, bool unmodified) => new(name, plan =>
         {
             Directory.CreateDirectory(plan.Directory);

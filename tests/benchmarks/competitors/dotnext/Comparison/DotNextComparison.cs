@@ -5,12 +5,14 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.PeerOnDotNext.Comparison;
 
-/// <summary>Runs every trial on both systems in sequence and prints the results side by side.</summary>
+/// <summary>Runs every trial on RaftQueue and on DotNext in sequence and prints the results side by side.</summary>
 /// <param name="program">The path of the raftqueue executable.</param>
 /// <param name="directory">The directory for the data and logs of all nodes.</param>
 /// <param name="port">The first of 200 consecutive ports.</param>
 /// <param name="rounds">The number of rounds per fault.</param>
-/// <param name="unmodified">Whether to run DotNext without the fix in <see cref="Node.FlushedLog"/>.</param>
+/// <param name="unmodified">
+/// Whether to run DotNext without <see cref="Node.FlushedLog"/>, which makes followers flush entries before acknowledging them.
+/// </param>
 internal sealed class DotNextComparison(string program, string directory, int port, int rounds, bool unmodified)
 {
     private const int PortsPerCluster = 100;
@@ -70,8 +72,9 @@ internal sealed class DotNextComparison(string program, string directory, int po
     }
 
     /// <summary>
-    /// Runs the <see cref="TwoCopies"/> trial and counts the confirmed and lost writes. A write can be lost only during a short
-    /// window, which a trial may miss, so the trial is repeated until a write is lost or <see cref="MaxAttempts"/> is reached.
+    /// Runs the <see cref="TwoCopies"/> trial, in which a five-node cluster loses two nodes, and counts the confirmed and lost
+    /// writes. A write can be lost only during a short window, which a trial may miss, so the trial is repeated until a write is
+    /// lost or <see cref="MaxAttempts"/> is reached.
     /// </summary>
     private (int Confirmed, int Lost, string? Trouble) RunTwoCopiesTrials(Contestant one)
     {

@@ -61,7 +61,7 @@ internal sealed class Peer
     {
         var self = new Incarnation((ulong)Random.Shared.NextInt64(1, long.MaxValue));
         var state = new JobState(new DirectoryInfo(Path.Combine(settings.Directory, "snapshots")), self, settings.SnapshotEvery);
-        await state.RestoreAsync(); // the log's constructor needs the snapshot
+        await state.RestoreAsync(); // restore the snapshot first, because the constructor of DotNext's log needs it
         return new Peer(settings, self, state);
     }
 

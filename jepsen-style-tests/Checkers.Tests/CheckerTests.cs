@@ -347,7 +347,7 @@ public sealed partial class CheckerTests
 
         ListingChecker.Check(BuildHistory(["a", "b"], ["c"]).Record());
         ListingChecker.Check(BuildHistory(["a", "b"], ["c", "d"], []).Record());
-        // A listing whose last page is full is unfinished, so the missing queue "c" is not a violation.
+        // The last page read is full, so more pages may follow. The missing queue "c" is therefore not a violation.
         ListingChecker.Check(BuildHistory(["a", "b"]).Record());
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a", "c"], []));
         Fails("P6", "is not listed", ListingChecker.Check, BuildHistory(["a"]));
@@ -433,8 +433,8 @@ public sealed partial class CheckerTests
         body.Enqueue(1, (20, 30), 2, key: "k", body: "another", replayed: true);
         Fails("P9", "another body", IdempotencyChecker.Check, body);
 
-        // After an hour an idempotency key has expired, so a delayed copy of the first call that a node resends may create a
-        // second job. A later call may then replay that second outcome.
+        // An idempotency key expires after an hour. If a node resends the first call after that, it may create a second job, and
+        // a later call with the same key may return that job. The checker must accept this.
         HistoryBuilder late = new();
         late.Enqueue(1, (0, 10), 1, key: "k", body: "b");
         late.Enqueue(2, (3_700_000, 3_700_010), 2, key: "k", body: "b", replayed: true);

@@ -277,7 +277,10 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         }
     }
 
-    /// <summary>Returns the name of the free-text field of a call on a lease, or null if it has none.</summary>
+    /// <summary>
+    /// Returns the name of the JSON field that carries the text of an ack (result), nack (error) or extend (progress), or null
+    /// for any other call.
+    /// </summary>
     private static string? TextFieldName(OperationKind kind) =>
         kind switch
         {

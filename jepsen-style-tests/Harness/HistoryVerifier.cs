@@ -62,8 +62,8 @@ internal static class HistoryVerifier
             Truth = truth,
         };
         found.AddRange(Verdicts.Of(record));
-        // A lease that its client never received must be revoked. One that was requested before the last fault ended may expire
-        // instead, because its node may have died first.
+        // Check that every lease that its client never received was revoked. A lease that was requested before the last fault
+        // ended may expire instead, because the node that requested it may have died before revoking it.
         if (truth is not null)
             found.Add(
                 (
@@ -138,8 +138,9 @@ internal static class HistoryVerifier
     }
 
     /// <summary>
-    /// Returns whether a lease that its client never received may expire instead of being revoked. A node revokes the lease of a
-    /// disconnected client only if it has not sent any part of the response.
+    /// Returns whether it is acceptable that a lease granted to this call, but never received by the client, expired instead of
+    /// being revoked. That is so if the call began before the faults were healed or its outcome is unknown, because a node
+    /// revokes a disconnected client's lease only if it has sent no part of the response.
     /// </summary>
     private static bool MayExpire(Operation call, long healedNs) => call.InvokedNs < healedNs || call.End == OperationEnd.Info;
 }

@@ -37,7 +37,7 @@ internal sealed record RunnerOptions
 
     public ulong? Fixed { get; init; }
 
-    /// <summary>The number of runs that FsCheck generates.</summary>
+    /// <summary>The number of random simulation runs to generate with FsCheck, the property-based testing library.</summary>
     public ulong? Property { get; init; }
 
     /// <summary>The number from which FsCheck generates the first run, so that a failing run can be reproduced.</summary>

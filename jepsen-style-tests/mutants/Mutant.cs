@@ -25,7 +25,8 @@ public enum Mutant
     ReadBeforeOwnTermEntry,
 
     /// <summary>
-    /// A leader assumes that its followers hear it, so it keeps leading and serving reads when it is partitioned.
+    /// A leader assumes that its followers receive its messages, so it keeps leading and serving reads when it is partitioned
+    /// from them.
     /// </summary>
     CutOffLeaderReads,
 
@@ -40,7 +41,7 @@ public enum Mutant
     /// <summary>In an election, the longer log counts as more up to date, regardless of its last term.</summary>
     LongerLogIsNewer,
 
-    /// <summary>A follower acknowledges its whole log instead of the part that matches.</summary>
+    /// <summary>A follower acknowledges its whole log instead of only the prefix that matches the leader's log.</summary>
     MatchBeyondPrefix,
 
     /// <summary>An append is accepted although the previous entry has a different term.</summary>
@@ -64,7 +65,8 @@ public enum Mutant
     ReceivedCheckpointNotSynced,
 
     /// <summary>
-    /// Any vote request resets the election timer, granted or not, and lost elections are retried quickly forever.
+    /// Every vote request resets the election timer, even if the vote is denied, and a candidate keeps retrying lost elections
+    /// quickly instead of backing off.
     /// </summary>
     TimerResetWithoutVote,
 
@@ -74,7 +76,7 @@ public enum Mutant
     /// <summary>A leader with a stale term is not notified of the higher term.</summary>
     HigherTermNotReported,
 
-    /// <summary>Memberships change before an entry of the leader's term is committed.</summary>
+    /// <summary>A leader changes the membership before it has committed an entry of its own term.</summary>
     MembershipBeforeTermCommit,
 
     /// <summary>A membership takes effect when it is committed instead of when it is appended.</summary>
@@ -113,7 +115,9 @@ public enum Mutant
     /// <summary>Applying an entry depends on which node does it.</summary>
     ApplyDependsOnNode,
 
-    /// <summary>A lease that expired while there was no leader is restarted.</summary>
+    /// <summary>
+    /// A job's lease that expired while there was no leader starts over after the failover, instead of staying expired.
+    /// </summary>
     LeaseRestartsAtFailover,
 
     /// <summary>A request that a node resends to the leader is applied a second time instead of being deduplicated.</summary>
@@ -130,7 +134,10 @@ public enum Mutant
     /// <summary>Any fencing token is accepted for a leased job.</summary>
     StaleTokenAccepted,
 
-    /// <summary>Replacing a job keeps its expired lease, so a late ack finishes a payload that no worker has started.</summary>
+    /// <summary>
+    /// Replacing a job under its unique key does not invalidate its expired lease, so a late ack finishes the job although no
+    /// worker has started on the new payload.
+    /// </summary>
     LateAckFinishesOtherWork,
 
     /// <summary>
@@ -168,7 +175,7 @@ public enum Mutant
     /// <summary>A follower acknowledges entries before they are durable.</summary>
     AcknowledgedBeforeSync,
 
-    /// <summary>A leader counts its own entries before they are durable.</summary>
+    /// <summary>A leader counts itself toward the commit quorum for entries that are not yet durable on its own disk.</summary>
     LeaderCountsUnsynced,
 
     /// <summary>A page that was evicted, reloaded and changed is evicted again without being written.</summary>
@@ -211,7 +218,10 @@ public enum Mutant
     /// </summary>
     NoWakeOnUnusedReservation,
 
-    /// <summary>A lease request returns empty if other requests in flight have reserved all ready jobs.</summary>
+    /// <summary>
+    /// A lease request gets an empty response if other requests in flight are expected to take all ready jobs, although those
+    /// jobs are not leased yet.
+    /// </summary>
     ReservedTreatedAsLeased,
 
     /// <summary>A reader that waits for a job is not woken when the job finishes.</summary>
@@ -235,7 +245,10 @@ public enum Mutant
     /// <summary>A lease request takes a job that an accepted bulk cancel has not reached yet.</summary>
     LeaseIgnoresBulkCancel,
 
-    /// <summary>A failed attempt counts towards its queue's <c>concurrency</c> forever.</summary>
+    /// <summary>
+    /// A failed attempt is never subtracted from the running jobs, so it counts towards its queue's <c>concurrency</c> limit
+    /// forever.
+    /// </summary>
     FailedJobKeepsItsSlot,
 
     /// <summary>Other jobs of a group run while a failed job of that group waits for its next attempt.</summary>
@@ -262,8 +275,8 @@ public enum Mutant
     DeadLetterWithoutKey,
 
     /// <summary>
-    /// A leader delivers follow-up jobs to another shard without an idempotency key, and resends them before the result is
-    /// applied.
+    /// A leader sends follow-up jobs to another shard without an idempotency key, and resends them before the delivery is
+    /// recorded, so they are enqueued twice.
     /// </summary>
     FollowUpsWithoutKey,
 
@@ -279,7 +292,10 @@ public enum Mutant
     /// </summary>
     RestoreDropsMessages,
 
-    /// <summary>Follow-up jobs are enqueued only on the node that received the client's request.</summary>
+    /// <summary>
+    /// When a job finishes, its follow-up jobs are enqueued only in the replica on the node that received the client's request,
+    /// so the replicas diverge.
+    /// </summary>
     FollowUpsOnlyOnReceivingNode,
 
     /// <summary>A job with several dependencies starts when the first of them has ended.</summary>

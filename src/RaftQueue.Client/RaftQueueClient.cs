@@ -468,7 +468,7 @@ public sealed partial class RaftQueueClient : IDisposable
         }
         catch (Exception exception) when (exception is RaftQueueException)
         {
-            // If the nacks do not arrive, the leases expire, which also counts as a failed attempt.
+            // Ignore the failure. If the nacks do not reach the server, the leases expire, which also counts as a failed attempt.
         }
 
         return new LeaseReply(jobs, reply.Results);

@@ -186,8 +186,8 @@ public sealed class Worker
         }
         catch (RaftQueueException exception) when (finished.Count > 0 && !exception.IsOutcomeUnknown)
         {
-            // The request had no effect, so the finished jobs report their outcomes separately. If the error persists, the next
-            // lease request surfaces it.
+            // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
+            // error persists, the next lease request reports it.
             return null;
         }
         catch (RaftQueueException exception) when (IsTransient(exception) || _options.OnLeaseRequest is not null)
@@ -302,7 +302,8 @@ public sealed class Worker
 
             if (result.Status == LeaseStatus.Invalid && outcome is JobOutcome.Success { Result: not null })
             {
-                // The work is complete and must not be repeated only because its result was rejected.
+                // The server rejected the job's result as invalid. Report the error and ack again without the result, so that the
+                // completed work is not repeated.
                 _options.OnError?.Invoke(
                     new RaftQueueException(
                         result.Code ?? "invalid_request",

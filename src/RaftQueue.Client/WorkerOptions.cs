@@ -44,7 +44,7 @@ public sealed record WorkerOptions
     /// </summary>
     internal Action<RaftQueueException?>? OnLeaseRequest { get; init; }
 
-    /// <summary>Overrides the interval between extensions, for tests that must not depend on the lease duration.</summary>
+    /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>
     internal TimeSpan? ExtendInterval { get; init; }
 
     /// <summary>

@@ -71,7 +71,9 @@ internal sealed class Elections
     /// </summary>
     public bool CanVote => !_hardStateLost && !IsLogIncomplete && _state.IsMember;
 
-    /// <summary>Whether the log lost entries and has not yet grown back to its previous end.</summary>
+    /// <summary>
+    /// Whether the log lost entries, for example to disk corruption, and has not yet grown back to its previous end.
+    /// </summary>
     public bool IsLogIncomplete => _voteFloor is { } floor && (_state.Log.LastTerm, _state.Log.LastIndex).CompareTo(floor) < 0;
 
     /// <summary>
@@ -91,7 +93,8 @@ internal sealed class Elections
     public bool HardStateLost => _hardStateLost;
 
     /// <summary>
-    /// Whether candidates are ignored because this node is the leader or has heard from one within an election timeout.
+    /// Whether this node ignores vote requests (leader stickiness), because it is the leader or has heard from the leader within
+    /// the election timeout.
     /// </summary>
     private bool IsSticky =>
         _state.Role == Role.Leader || (!_state.Leader.IsNone && _state.NowMs - _leaderHeardMs < _state.Options.ElectionTimeoutMs);
@@ -158,7 +161,8 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// Campaigns after 0 to 30 ms, depending on this node's rank among the voters other than <paramref name="except"/>.
+    /// Schedules an election within 0 to 30 ms. The delay grows with this node's position, by id, among the voters other than
+    /// <paramref name="except"/>, so that they do not all campaign at once.
     /// </summary>
     public void CampaignSoon(NodeId except)
     {

@@ -18,7 +18,10 @@ public interface IStoredLog
     /// </summary>
     LogIndex LastIndex { get; }
 
-    /// <summary>Returns the term of a stored entry or of the last released entry, or null for any other index.</summary>
+    /// <summary>
+    /// Returns the term of a stored entry, or of the last entry that was discarded because a checkpoint covers it. Returns null
+    /// for any other index.
+    /// </summary>
     Term? TermAt(LogIndex index);
 
     /// <summary>

@@ -22,7 +22,8 @@ internal sealed class LogView
         // Entries are missing if the log starts later than right after the checkpoint. This can happen even to an empty log, if
         // it was restarted after a newer checkpoint that this node acknowledged and has since lost.
         bool hasGap = stored.FirstIndex > CheckpointIndex.Next;
-        // A crash between receiving a checkpoint and restarting the log leaves a tail that conflicts with committed entries.
+        // If the node crashed after storing a peer's checkpoint but before discarding its old log, that log may conflict with the
+        // committed entries that the checkpoint covers.
         bool diverged =
             !empty && stored.TermAt(CheckpointIndex) is { } term && CheckpointIndex.Value > 0 && term != CheckpointTerm;
         if (hasGap)
@@ -66,7 +67,10 @@ internal sealed class LogView
     /// </summary>
     public (Term Term, LogIndex Index)? LostTail { get; }
 
-    /// <summary>Whether the stored log was usable at startup. If not, it must restart after the checkpoint.</summary>
+    /// <summary>
+    /// Whether the stored log continues from the checkpoint, and was therefore usable at startup. If not, it must be replaced by
+    /// an empty log that begins after the checkpoint.
+    /// </summary>
     public bool ContinuesCheckpoint { get; }
 
     /// <summary>The index of the first entry that is still available to send to followers.</summary>
@@ -187,7 +191,8 @@ internal sealed class LogView
     }
 
     /// <summary>
-    /// Installs a durable checkpoint from a peer. Returns true if the log's tail is kept, or false if the log now ends there.
+    /// Installs a durable checkpoint from a peer. Returns true if the log matches the checkpoint's index and term, so that the
+    /// later entries are kept. Otherwise the log is reset to end at the checkpoint's index.
     /// </summary>
     public bool Install(LogIndex index, Term term)
     {

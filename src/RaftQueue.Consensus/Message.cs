@@ -40,7 +40,10 @@ public sealed class Message
     /// </summary>
     public LogIndex Index { get; init; }
 
-    /// <summary>The term of the entry at <see cref="Index"/> in requests and CheckpointOffer.</summary>
+    /// <summary>
+    /// The term of the log entry at <see cref="Index"/>. Set in Raft requests, such as <c>Append</c> and <c>Vote</c>, and in a
+    /// <c>CheckpointOffer</c>.
+    /// </summary>
     public Term LogTerm { get; init; }
 
     /// <summary>The leader's commit index (Append, Heartbeat).</summary>

@@ -30,9 +30,9 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Returns whether this node was restored from a backup and has not joined a cluster, while the sender leads a cluster that
-    /// started from a different state. The local state must not be mistaken for a prefix of that cluster's log. The node can only
-    /// catch up from a checkpoint that is later than its state.
+    /// For a node that was restored from a backup and has not joined a cluster, returns whether the sender leads a cluster that
+    /// started from a different state. The restored state must not be mistaken for a prefix of that cluster's log, so the node
+    /// can catch up only from a checkpoint with a higher index than its own.
     /// </summary>
     private bool IsFromOtherCluster(Message message)
     {

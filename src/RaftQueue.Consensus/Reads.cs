@@ -19,7 +19,10 @@ internal sealed class Reads(NodeState state)
 
     private ulong Confirmed { get; set; }
 
-    /// <summary>Rejects pending reads and restarts the round numbers for a new leadership.</summary>
+    /// <summary>
+    /// Rejects pending reads and resets the numbering of the heartbeat rounds that confirm leadership, in preparation for a new
+    /// term as leader.
+    /// </summary>
     public void Reset()
     {
         RejectAll();
@@ -53,7 +56,8 @@ internal sealed class Reads(NodeState state)
     }
 
     /// <summary>
-    /// Records that a quorum has acknowledged this round or a later one. Returns true if another round should be sent now.
+    /// Records that a quorum has acknowledged this heartbeat round or a later one. Returns true if another round should be sent
+    /// now.
     /// </summary>
     public bool Confirm(ulong round)
     {

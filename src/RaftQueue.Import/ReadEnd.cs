@@ -6,9 +6,9 @@ internal enum ReadEnd
     /// <summary>The lowest score of a sorted set.</summary>
     Lowest,
 
-    /// <summary>The left end of a list that is pushed on the right.</summary>
+    /// <summary>Read from the left end of a Redis list, because new jobs are pushed on the right.</summary>
     Left,
 
-    /// <summary>The right end of a list that is pushed on the left.</summary>
+    /// <summary>Jobs are read from the right end of the Redis list, because producers push them on the left.</summary>
     Right,
 }

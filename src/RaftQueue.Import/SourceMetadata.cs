@@ -30,8 +30,8 @@ internal static class SourceMetadata
         );
 
     /// <summary>
-    /// Builds the header from a job id and a Redis hash, excluding the fields in <paramref name="excluded"/>, which are stored
-    /// elsewhere.
+    /// Builds the job header that preserves an imported job's original id and the fields of its Redis hash. The fields in
+    /// <c>excluded</c> are omitted, because they are stored elsewhere in the job.
     /// </summary>
     public static Dictionary<string, string> Header(
         string source,

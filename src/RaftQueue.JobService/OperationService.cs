@@ -49,7 +49,10 @@ public sealed class OperationService(Node node)
             )
         );
 
-    /// <summary>Combines the progress of an operation's parts. Returns null if the operation does not exist.</summary>
+    /// <summary>
+    /// Combines the progress of a purge, redrive or bulk change from the results of reading each of its parts. Returns null if
+    /// the operation does not exist.
+    /// </summary>
     public static OperationView? Sum(IEnumerable<ReadOutcome> parts) =>
         Sum([
             .. parts.Select(static read =>
@@ -63,8 +66,9 @@ public sealed class OperationService(Node node)
         ]);
 
     /// <summary>
-    /// Sums the progress of an operation's parts, in which null represents a part that no longer exists. A finished part may
-    /// expire while others are still running, so the result is only null if a part is missing and none is running.
+    /// Adds up the progress that each shard reports for a bulk operation. A null element means that the shard no longer has its
+    /// part, which can expire once finished while other parts still run. Returns null only if a part is missing and no part is
+    /// still running.
     /// </summary>
     internal static OperationView? Sum(IReadOnlyList<OperationView?> parts)
     {

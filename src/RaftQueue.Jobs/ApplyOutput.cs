@@ -24,7 +24,8 @@ public sealed class ApplyOutput : IDisposable
     internal const int MaxReplayedBytes = 16 * 1024 * 1024;
 
     /// <summary>
-    /// A result of at least this size gets its own array, because a shared buffer for thousands of them would keep doubling.
+    /// A command result of at least this many bytes is stored in its own array instead of the shared buffer. Thousands of large
+    /// results would otherwise make that buffer double in size repeatedly.
     /// </summary>
     internal const int OwnArrayBytes = 16 * 1024;
 
@@ -45,7 +46,7 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The results of the commands that were submitted on this node, in command order.</summary>
     public List<CommandResult> Results { get; } = [];
 
-    /// <summary>The result code of every command from any origin, in command order.</summary>
+    /// <summary>The result code of every command, regardless of which node submitted it, in command order.</summary>
     public List<ResultCode> Codes { get; } = [];
 
     /// <summary>The result code of every schedule that fired, in order.</summary>
@@ -57,7 +58,7 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
-    /// <summary>The outcome of every lease request from any origin.</summary>
+    /// <summary>The outcome of every applied lease request, regardless of which node received it from the client.</summary>
     public List<GrantOutcome> Grants { get; } = [];
 
     /// <summary>
@@ -93,7 +94,10 @@ public sealed class ApplyOutput : IDisposable
     /// </summary>
     public List<(byte[] Queue, long Milliseconds)> Ran { get; } = [];
 
-    /// <summary>Returns whether a local reader is waiting for a job to finish. Null if there are no such readers.</summary>
+    /// <summary>
+    /// A callback that returns whether a client on this node is waiting for the given job to finish. Null if no client is waiting
+    /// for any job.
+    /// </summary>
     public Func<JobId, bool>? IsAwaited { get; init; }
 
     /// <summary>
@@ -112,8 +116,8 @@ public sealed class ApplyOutput : IDisposable
     internal long RenderedBytes => Buffer.Length + _largeResultBytes;
 
     /// <summary>
-    /// A counter that <see cref="Clear"/> increments, which is used to add each queue to <see cref="QueueWakes"/> only once in
-    /// between.
+    /// A counter that <see cref="Clear"/> increments. It ensures that each queue is added to <see cref="QueueWakes"/> at most
+    /// once between two calls to <c>Clear</c>.
     /// </summary>
     internal ulong Generation { get; private set; } = 1;
 

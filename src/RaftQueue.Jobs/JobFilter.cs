@@ -40,7 +40,9 @@ public ref struct JobFilter
     public readonly bool IsEmpty =>
         Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;
 
-    /// <summary>Whether matching requires more than the job's fixed-size record.</summary>
+    /// <summary>
+    /// Whether matching a job against this filter requires data that is stored outside the job's fixed-size record.
+    /// </summary>
     internal readonly bool NeedsContent =>
         !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
 

@@ -34,8 +34,8 @@ internal sealed class KafkaTopic : IDisposable
         _settings = new ClientConfig(settings) { BootstrapServers = address.Brokers };
         var config = new ProducerConfig(_settings)
         {
-            // Allow only one request in flight. Otherwise a rejected request could reorder the records of a key, or its records
-            // could be mistaken for stored ones.
+            // Allow only one request to Kafka in flight. With several, a rejected request could reorder the records of a key, or
+            // the rejected records could be mistaken for stored ones.
             EnableIdempotence = true,
             MaxInFlight = 1,
             MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker

@@ -7,8 +7,8 @@ namespace RaftQueue.Outbox;
 internal sealed class OutboxRow
 {
     /// <summary>
-    /// The error for a job that uses a <c>#name</c> reference. Such a reference is valid only within one request, and the relay
-    /// groups rows into requests arbitrarily.
+    /// The error for an outbox job that refers to another job as <c>#name</c>. Such a reference is valid only within one enqueue
+    /// request, and the outbox relay groups rows into requests arbitrarily.
     /// </summary>
     public const string RefsNotAllowed =
         "A job in an outbox cannot have a ref or depend on one (#name). Use job ids in dependsOn.";

@@ -41,7 +41,7 @@ internal sealed class RelayLog(ILogger logger)
         );
     }
 
-    /// <summary>Reports that a resource that the relay needs is unavailable.</summary>
+    /// <summary>Logs a warning that a resource that the relay needs is unavailable, once per outage.</summary>
     public void Failed(string what, string reason)
     {
         if (_failed.Add(what))

@@ -23,8 +23,8 @@ internal sealed class RowSender(RaftQueueClient client)
         {
             for (int i = 0; i < rows.Count && !stop.IsCancellationRequested; )
             {
-                // A row with its own unique option is deduplicated by an idempotency key, so a retry must be an identical
-                // request. Such a row is sent alone.
+                // A row whose job sets its own `unique` option is deduplicated by an idempotency key instead. A retry must then
+                // be an identical request, so such a row is sent alone.
                 OutboxRow[] batch = rows[i].HasOwnUnique ? [rows[i]] : [.. rows.Skip(i).TakeWhile(row => !row.HasOwnUnique)];
                 await SendAsync(batch, abort).ConfigureAwait(false);
                 i += batch.Length;

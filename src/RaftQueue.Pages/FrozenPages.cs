@@ -58,7 +58,8 @@ public sealed class FrozenPages
     }
 
     /// <summary>
-    /// The page table of the checkpoint to which the changes are relative, or null if the snapshot contains all pages.
+    /// The page table of the earlier checkpoint, if this snapshot holds only the pages changed since then. Null if the snapshot
+    /// contains all pages.
     /// </summary>
     internal TableNode? BaseTable { get; private set; }
 
@@ -108,7 +109,8 @@ public sealed class FrozenPages
     internal PageLocations Locations { get; }
 
     /// <summary>
-    /// Returns the frames that the writer no longer needs to the pool. The apply loop may call this at any time.
+    /// Returns to the buffer pool the frames (page buffers) that the checkpoint writer has already copied. The apply loop may
+    /// call this at any time.
     /// </summary>
     internal void ReturnCopied()
     {
@@ -153,8 +155,8 @@ public sealed class FrozenPages
         && !HandedOver.Contains(page);
 
     /// <summary>
-    /// Returns whether the checkpoint writer has yet to copy the page from a frame in <see cref="HandedOver"/>. The caller must
-    /// hold <see cref="Gate"/>.
+    /// Returns whether the page is in <see cref="HandedOver"/>, the buffers that the page store gave up but keeps for this
+    /// checkpoint, and the checkpoint writer has yet to copy it. The caller must hold <see cref="Gate"/>.
     /// </summary>
     internal bool NeedsHandedOverFrameOf(uint page) => _state == FrozenState.Open && HandedOver.Contains(page);
 
@@ -209,7 +211,7 @@ public sealed class FrozenPages
         return true;
     }
 
-    /// <summary>Advances the writer past a page that needs no copy.</summary>
+    /// <summary>Records that the checkpoint writer has moved past this page without having to copy its content.</summary>
     internal void Skip(uint page)
     {
         lock (Gate)
@@ -231,7 +233,9 @@ public sealed class FrozenPages
         }
     }
 
-    /// <summary>Records that the changes are durable in a checkpoint whose page table is <paramref name="table"/>.</summary>
+    /// <summary>
+    /// Records that the checkpoint of this snapshot's changed pages is now durable. <c>table</c> is the checkpoint's page table.
+    /// </summary>
     internal void Commit(TableNode table)
     {
         Invariant.That(_state == FrozenState.Open, "a frozen snapshot is finished only once");

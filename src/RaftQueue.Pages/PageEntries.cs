@@ -46,7 +46,7 @@ internal sealed unsafe class PageEntries : IDisposable
     public const ulong Pins = ~(WritePin - 1);
     public const ulong WritePins = Pins & ~ReadPins;
 
-    // the most entries added at a time, which limits the memory to zero in one step to 512 KiB
+    // The maximum number of entries added in one growth step, so that a step zeroes at most 512 KiB of memory.
     private const uint MaxGrowth = 1 << 16;
 
     ~PageEntries() => NativeMemory.Free(Pointer);

@@ -49,8 +49,9 @@ public unsafe ref struct PageHandle
     }
 
     /// <summary>
-    /// The page's 4,096 bytes, for code that handles both intents. Writing with <see cref="PageIntent.Read"/> is a bug that only
-    /// <see cref="PageStoreOptions.CheckReads"/> detects, so prefer <see cref="Read"/> and <see cref="Write"/>.
+    /// The page's 4,096 bytes, for code that handles pages pinned for either reading or writing. Writing to a page pinned with
+    /// <see cref="PageIntent.Read"/> is a bug that only <see cref="PageStoreOptions.CheckReads"/> detects, so prefer
+    /// <see cref="Read"/> and <see cref="Write"/>.
     /// </summary>
     public readonly Span<byte> Bytes => new(_bytes, PageStore.PageSize);
 

@@ -31,10 +31,10 @@ public sealed unsafe partial class PageStore
     private const int UnsyncedBatches = 16;
     private const int PrefetchShare = 8; // prefetching uses at most this fraction (1/n) of memory
 
-    // the pool keeps this fraction (1/n) of the frame limit as spare frames before it returns memory to the OS
+    // The buffer pool keeps spare page buffers, up to 1/n of the limit on pages in memory, before it returns memory to the OS.
     private const int SpareShare = 16;
 
-    /// <summary>The maximum number of pages that are prefetched before the first of them is pinned.</summary>
+    /// <summary>The maximum number of pages that may be prefetched in one batch, before the first of them is accessed.</summary>
     public const int MaxPrefetchedPages = 256;
 
     private readonly List<uint> _victims = []; // frames chosen for eviction whose pages must be written to the file first
@@ -270,7 +270,7 @@ public sealed unsafe partial class PageStore
     /// </summary>
     public int PrefetchDepth => _pool.Taken < AllocatedPages ? Math.Min(MaxPrefetchedPages, _limit / PrefetchShare) : 0;
 
-    /// <summary>Returns the file location of a page that is not in memory.</summary>
+    /// <summary>Returns the location in the checkpoint file of a page that is not in memory.</summary>
     private TableEntry LocationOf(uint page)
     {
         TableEntry location;
@@ -327,8 +327,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Frees the frames of clean pages and queues dirty pages for writing, until <paramref name="wanted"/> pages have been chosen
-    /// for eviction or <paramref name="windows"/> windows of frames have been swept.
+    /// Frees the memory frames of clean pages and queues dirty pages for writing, until <paramref name="wanted"/> pages have been
+    /// chosen for eviction or <paramref name="windows"/> ranges of frames have been scanned.
     /// </summary>
     private void FindVictims(int wanted, int windows)
     {
@@ -340,9 +340,9 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Sweeps the next window of frames, repeatedly if necessary, until enough frames are free or queued for writing. The
-    /// window's least used pages are evicted even if they are hot, so that the cost of a search does not grow with memory size.
-    /// Returns the number of freed frames.
+    /// Evicts pages from the next range of frames (in-memory page buffers), scanning the range repeatedly until enough frames are
+    /// free or queued for writing. The least used pages in the range are evicted even if they are used often, so that the cost of
+    /// a search does not grow with memory size. Returns the number of freed frames.
     /// </summary>
     private int Sweep(int wanted)
     {
@@ -412,8 +412,8 @@ public sealed unsafe partial class PageStore
                 if (frozen.NeedsFrameOf(page))
                     return Queue(frame);
                 if (frozen.Locations[page].IsEmpty)
-                    // the checkpoint writer has copied the page but not written it yet, so it could not be read back if evicted
-                    // now
+                    // The checkpoint writer has copied the page but not written it yet, so the page could not be read back if it
+                    // were evicted now.
                     return false;
             }
         }
@@ -423,8 +423,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Queues for eviction a frame that only the checkpoint in progress still needs. The checkpoint then references the evicted
-    /// copy in the file instead of copying the frame.
+    /// Queues for eviction a memory buffer (frame) that holds an old version of a page, which only the checkpoint in progress
+    /// still needs. The checkpoint then references the evicted copy in the file instead of copying the frame.
     /// </summary>
     private void QueueHandedOver(uint frame, uint page)
     {
@@ -432,7 +432,8 @@ public sealed unsafe partial class PageStore
             return; // the frame is about to be released
         lock (frozen.Gate)
         {
-            // If the checkpoint no longer lists the frame, its writer has copied it, and the frame is free or soon will be.
+            // If the checkpoint in progress no longer lists this memory frame, the checkpoint writer has already copied its page,
+            // and the frame is free or soon will be.
             if (!frozen.HandedOver.TryGet(page, out uint left) || left != frame)
                 return;
         }

@@ -65,7 +65,10 @@ public sealed unsafe partial class PageStore
         return _frozen;
     }
 
-    /// <summary>Detaches a frame from its page. The frame is freed immediately, or after the checkpoint has copied it.</summary>
+    /// <summary>
+    /// Detaches a memory buffer (frame) from the page that it holds. The frame is freed immediately, unless the checkpoint in
+    /// progress has yet to copy the page from it.
+    /// </summary>
     private void DetachFrame(uint page, uint frame)
     {
         if (_frozen is { State: FrozenState.Open } frozen && frozen.Changed.Contains(page))
@@ -81,8 +84,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Transfers ownership of the frame to the checkpoint if the checkpoint has yet to copy the page from it. The caller must
-    /// hold <see cref="FrozenPages.Gate"/>.
+    /// If the checkpoint being written has yet to copy the page from this frame (in-memory page buffer), transfers ownership of
+    /// the frame to the checkpoint and returns true. The caller must hold <see cref="FrozenPages.Gate"/>.
     /// </summary>
     private bool TryHandOver(FrozenPages frozen, uint page, uint frame)
     {
@@ -162,7 +165,7 @@ public sealed unsafe partial class PageStore
         return _abandonedFrames.Count > 0 || _frozen is not null;
     }
 
-    /// <summary>Releases a bounded number of the frames left by aborted checkpoints.</summary>
+    /// <summary>Frees a bounded number of the in-memory page buffers (frames) that aborted checkpoints still hold.</summary>
     private void ReleaseSome()
     {
         if (!_abandonedFrames.TryPeek(out PageFrames? left))

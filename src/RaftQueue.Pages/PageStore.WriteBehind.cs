@@ -89,8 +89,8 @@ public sealed unsafe partial class PageStore
         _batchPages = Math.Clamp(reserve / BatchesPerReserve, 1, MaxBatch);
         if (_idleBatches.Count + _inFlight.Count > 0)
             return;
-        // The batches are allocated once. The memory available for pages only shrinks as bookkeeping grows, so larger batches are
-        // never needed.
+        // The batch buffers for background page writes are allocated only once. Their size depends on the memory available for
+        // pages, which never grows, so larger buffers are never needed.
         for (int tag = WriteBehindBatches; tag > 0; tag--)
             _idleBatches.Push(new WriteBehindBatch(tag, _batchPages));
     }
@@ -146,8 +146,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Whether another write-behind batch should be started: one is idle, and too few frames would be free even after all pages
-    /// being written have been evicted.
+    /// Whether another batch of dirty pages should be written to disk in the background. It should if an unused batch is
+    /// available, and too few memory frames would be free even after evicting all pages that are already being written.
     /// </summary>
     private bool NeedsAnotherBatch =>
         _pool.Taken - _pagesInFlight >= _writeBehindThreshold + _batchPages && !_writeBehindFailed && _idleBatches.Count > 0;
@@ -163,7 +163,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Copies the pages queued for eviction into the batch in page order, so that adjacent pages get adjacent slots.
+    /// Copies the pages queued for eviction into the write batch, sorted by page number, so that adjacent pages end up adjacent
+    /// in the file.
     /// </summary>
     private void Fill(WriteBehindBatch batch)
     {
@@ -225,8 +226,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// For a frame (page buffer) that was kept only for a checkpoint when it was copied into the batch, returns whether that
-    /// checkpoint is still in progress and still owns the frame.
+    /// Applies to a frame (page buffer) that held an old page version, needed only by a checkpoint, when it was copied into the
+    /// batch. Returns whether that checkpoint is still in progress and still owns the frame.
     /// </summary>
     private bool IsStillHandedOver(WriteBehindBatch batch, int index)
     {
@@ -276,8 +277,8 @@ public sealed unsafe partial class PageStore
     }
 
     /// <summary>
-    /// Records the file location of a page that the checkpoint in progress has yet to copy. Returns false if the checkpoint has
-    /// copied it in the meantime.
+    /// Lets the checkpoint in progress use the copy of a page that was just written to the file, by recording its location.
+    /// Returns false if the checkpoint no longer needs it, for example because it has copied the page itself in the meantime.
     /// </summary>
     private bool TryUseFrozenCopy(uint page, TableEntry location, SlotUse use, bool isHandedOver)
     {

@@ -125,7 +125,8 @@ public sealed unsafe partial class PageStore : IDisposable
             DetachFrame(number, (uint)(entry & PageEntries.FrameMask));
         _entry[number] = 0;
         _free.Add(number);
-        // Lower the upper bound of page numbers by a bounded amount. After a mass deletion, later calls continue the work.
+        // If the highest page numbers are now free, lower `_next`, the upper bound of the page numbers in use. Each call does a
+        // limited amount of this work, so after a mass deletion later calls continue it.
         for (int i = 0; i < _options.StepPages && _next > 2 && _free.Remove(_next - 1); i++)
             _next--;
     }
@@ -227,7 +228,8 @@ public sealed unsafe partial class PageStore : IDisposable
         );
         if ((entry & PageEntries.Resident) == 0)
             entry = ReadIntoMemory(page);
-        // Clearing the tag invalidates any copy of the page that the write-behind loop is writing.
+        // The page is about to change, so a copy that is being written to disk in the background becomes outdated. Clearing the
+        // tag of that write batch invalidates the copy.
         entry &= ~PageEntries.BatchTagMask;
         _entry[page] = entry;
         if (!_dirty.Add(page))

@@ -48,7 +48,7 @@ internal sealed class TableNode(int level, byte[] bytes, TableNode?[] children)
             _children[index] = child;
     }
 
-    /// <summary>Attaches the node that entry <paramref name="index"/> describes.</summary>
+    /// <summary>Sets the in-memory child node for the entry at <paramref name="index"/>.</summary>
     public void Attach(int index, TableNode child) => _children[index] = child;
 
     /// <summary>Returns the next used entry at or after <paramref name="index"/>, or 256 if there is none.</summary>

@@ -12,8 +12,8 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     public int Tag { get; } = tag;
 
     /// <summary>
-    /// The snapshot of the checkpoint that was being written when the batch was filled, or null. If the batch contains old page
-    /// versions that were kept only for a checkpoint, they belong to this one.
+    /// The snapshot for the checkpoint that was in progress when this batch was filled, or null if there was none. Any old page
+    /// versions in the batch were kept for that checkpoint.
     /// </summary>
     public FrozenPages? Frozen { get; set; }
 
@@ -22,7 +22,10 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     /// <summary>The frame from which each page in the batch was copied.</summary>
     public uint[] Frames { get; } = new uint[pages];
 
-    /// <summary>The page number and eviction flags of each frame at the time of the copy.</summary>
+    /// <summary>
+    /// For each page in the batch, the page number and eviction flags that its memory buffer had when the page was copied into
+    /// the batch.
+    /// </summary>
     public uint[] Owners { get; } = new uint[pages];
 
     public byte[] Bytes { get; } = new byte[pages * PageStore.PageSize];

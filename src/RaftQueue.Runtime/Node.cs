@@ -321,7 +321,8 @@ public sealed class Node : IAsyncDisposable
         CancellationToken callerGone
     )
     {
-        // Not disposed, because the losing requests still check the token when their responses arrive.
+        // This token source is not disposed, because the requests to the other shards still check its token when their responses
+        // arrive after the first grant.
         var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
         List<Task<CommandOutcome>> waiting =
         [
@@ -340,7 +341,7 @@ public sealed class Node : IAsyncDisposable
                 break;
         }
 
-        // Cancel the other requests. Any grant that they still receive is revoked.
+        // Cancel the lease requests that were sent to the other shards. Any lease that they are still granted is revoked.
         Cancel(stopOthers);
         return outcome;
     }

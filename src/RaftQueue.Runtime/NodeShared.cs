@@ -84,7 +84,8 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public bool IsFromCurrentBoot(ulong requestNumber) => requestNumber >> BootShift == Boot;
 
     /// <summary>
-    /// The base of this process's request numbers. Earlier processes on this directory used only lower numbers.
+    /// The value above which this process numbers its requests. Earlier processes that ran on the same data directory used only
+    /// lower numbers.
     /// </summary>
     public ulong FirstNumber => Boot << BootShift;
 

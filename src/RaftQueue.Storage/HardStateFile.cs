@@ -92,7 +92,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         if (logIsEmpty && (_flags & LogCreatedFlag) != 0)
             MarkVotesLost("the log is missing: the hard state records that a log existed, but there is no segment");
         _flags |= LogCreatedFlag;
-        // Saves alternate between two slots in each file, so this also repairs the older slot, which may be corrupt or stale.
+        // Each hard state file has two slots that are written alternately, so this save also repairs the older slot, which may be
+        // corrupt or stale.
         Save();
     }
 
@@ -252,8 +253,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
     private void MarkVotesLost(string corruption)
     {
-        // Loading ignores a copy whose generation (version) number is 0. Use at least 1, so that the next start sees the flag
-        // that the votes were lost.
+        // The file holds redundant copies, and loading ignores a copy with generation number 0. Use at least 1, so that the next
+        // start sees the flag that marks the stored votes as lost.
         _generation = Math.Max(_generation, 1);
         _flags |= LostFlag;
         Corruption = corruption;

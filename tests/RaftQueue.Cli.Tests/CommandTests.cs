@@ -64,7 +64,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Contains($"waited for: {parts[0]}, {parts[1]}", dead, StringComparison.Ordinal);
     }
 
-    /// <summary>Uses a payload of the maximum depth, which responses nest more deeply than the request did.</summary>
+    /// <summary>
+    /// Every CLI command must be able to read a payload with the maximum JSON nesting depth, even though responses wrap the
+    /// payload in additional levels.
+    /// </summary>
     [Fact]
     [Trait("Category", "Long")]
     public async Task EveryCommandReadsAPayloadOfMaximumDepth()
@@ -87,7 +90,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     [InlineData(3)]
     public async Task LeadershipCanBeTransferredToAnyNode(int node)
     {
-        // On a busy machine a transfer may time out, and an election may follow it.
+        // Retry the command, because on a busy machine the leadership transfer may time out and be followed by an election.
         await Run.UntilAsync($"node {node} leads", async () =>
             (await cluster.CommandAsync("cluster", "leader", $"{node}")) is { Code: 0 } transfer
             && transfer.Ok() == $"node {node} leads"
@@ -199,7 +202,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal(1, rejected.Code);
         Assert.StartsWith($"raftqueue: '{cut}' is incomplete", Assert.Single(rejected.ErrorLines), StringComparison.Ordinal);
 
-        // Restoring must not need the cluster secret, which may be available only to the service.
+        // Use a non-loopback peer address, which normally requires the cluster secret. Restoring must work without the secret,
+        // which may be available only to the service.
         UsageTests.Config(scratch, "copy", port, settings => settings["Peer"] = $"0.0.0.0:{port + 1}");
         string output = (await Run.ToEndAsync("restore", file, "--config", config)).Ok();
         UsageTests.Config(scratch, "copy", port);
@@ -446,7 +450,10 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         );
     }
 
-    /// <summary>A script passes an empty value if its variable is unset, as in <c>--type="$TYPE"</c>.</summary>
+    /// <summary>
+    /// An empty value must not make the option consume the next argument. A script passes an empty value if its variable is
+    /// unset, as in <c>--type="$TYPE"</c>.
+    /// </summary>
     [Fact]
     public async Task AnOptionWithAnEmptyValueDoesNotConsumeTheNextArgument()
     {

@@ -37,7 +37,8 @@ public sealed class EarlierDirectoryTests : IDisposable
     }
 
     /// <summary>
-    /// If the node mistook files of an unsupported format for corrupt ones, it would discard them one after the other.
+    /// A node must reject a data directory of an unsupported format and leave it unchanged. If it mistook the files for corrupt
+    /// ones, it would discard them one after the other.
     /// </summary>
     [Theory]
     [MemberData(nameof(RefusedDays))]

@@ -21,7 +21,10 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
         (await waiting).Ok();
     }
 
-    /// <summary>Requests are waiting on two followers when the leader dies.</summary>
+    /// <summary>
+    /// Enqueues are waiting on two followers for capacity in a full queue when the leader dies. They must keep waiting, and be
+    /// admitted once the queue is drained.
+    /// </summary>
     [Fact]
     public async Task AWaitOutlivesTheLeader()
     {

@@ -134,7 +134,9 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
         }
     }
 
-    /// <summary>If the CLI followed redirects, a server could make it send the token to any address.</summary>
+    /// <summary>
+    /// The CLI must not follow redirects, because a server could then make it send the access token to any address.
+    /// </summary>
     [Theory]
     [InlineData("queues", "--server")]
     [InlineData("health")]

@@ -123,7 +123,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
         Assert.Equal("skip", every.GetProperty("overlap").GetString());
     }
 
-    /// <summary>Returns a queue's row in the table.</summary>
+    /// <summary>Returns a queue's row in the output of <c>raftqueue queues</c>.</summary>
     private async Task<string> LineAsync(string queue) =>
         Assert.Single((await cluster.CommandAsync("queues")).Lines, line =>
             line.StartsWith(queue + " ", StringComparison.Ordinal)

@@ -84,7 +84,10 @@ public sealed class UsageTests
         Assert.Contains(setting, Assert.Single(result.ErrorLines), StringComparison.Ordinal);
     }
 
-    /// <summary>Uses an address reserved for documentation, which no machine has.</summary>
+    /// <summary>
+    /// The node must report in one line that it cannot listen on its HTTP address. The test uses an IP address reserved for
+    /// documentation, which no machine has.
+    /// </summary>
     [Fact]
     public async Task AnUnavailableHttpAddressIsNamedInOneLine()
     {

@@ -122,7 +122,8 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     }
 
     /// <summary>
-    /// Neither the worker's last lease request nor jobs granted just as it stops may keep a job from other workers.
+    /// A worker that stops must leave its unfinished jobs available to other workers. This includes jobs that its last lease
+    /// request is granted just as it stops.
     /// </summary>
     [Fact]
     public async Task AWorkerThatStopsLeavesNoJobBehind()
@@ -182,7 +183,10 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         await AssertReleasedAsync(id);
     }
 
-    /// <summary>The token grants access to the whole cluster, and the command is not trusted.</summary>
+    /// <summary>
+    /// The command that a worker runs must not see the cluster's access token, because the token grants full access and the
+    /// command is not trusted.
+    /// </summary>
     [Fact]
     public async Task ACommandDoesNotSeeTheToken()
     {

@@ -86,7 +86,10 @@ public sealed class BatchTests
         Assert.Equal("/v1/queues/other/jobs", _servers.Requests.Last().Path);
     }
 
-    /// <summary>The caller must not conclude from the error that nothing was enqueued.</summary>
+    /// <summary>
+    /// A large batch is sent in several requests. If a request after the first is rejected, the error must report an unknown
+    /// outcome, because some jobs have already been enqueued.
+    /// </summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, true)]

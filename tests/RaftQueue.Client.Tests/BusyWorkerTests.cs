@@ -18,11 +18,14 @@ public sealed class BusyWorkerTests
         Assert.All(queue.Servers.Requests.Where(IsFinishing), request =>
             Assert.Contains("\"waitMs\":0", request.Body, StringComparison.Ordinal)
         );
-        // The order is the same as if each job were reported in its own request.
+        // Each job must be reported as finished before the next one begins, just as if each ack were sent in its own request.
         Assert.Equal(["begin 1", "Ok 1", "begin 2", "Ok 2", "begin 3", "Ok 3"], steps);
     }
 
-    /// <summary>An overloaded node may reject leases while it still admits requests that finish jobs.</summary>
+    /// <summary>
+    /// An overloaded node may reject a request that both finishes a job and leases new ones, while it still accepts plain acks.
+    /// The worker must then ack the job separately.
+    /// </summary>
     [Fact]
     public async Task IfTheCombinedRequestIsRejectedTheJobIsAckedSeparately()
     {
@@ -34,7 +37,8 @@ public sealed class BusyWorkerTests
     }
 
     /// <summary>
-    /// The next job completes while the first is still being reported, because the server rejected the first job's result.
+    /// The server rejects the first job's result, so reporting that job takes several requests. A second job that completes in
+    /// the meantime must be reported too.
     /// </summary>
     [Fact]
     public async Task AJobThatCompletesWhileAnotherIsBeingReportedIsFinishedToo()
@@ -56,7 +60,8 @@ public sealed class BusyWorkerTests
     }
 
     /// <summary>
-    /// The server may have leased a job in the lost response, and only a retry with the same idempotency key returns that job.
+    /// A worker must retry a lease request whose response was lost. The server may have leased a job to it, and only a retry with
+    /// the same idempotency key returns that job.
     /// </summary>
     [Fact]
     public async Task ARequestWithALostResponseIsRetried()

@@ -40,7 +40,9 @@ internal sealed class FakeQueue
 
     public int MaxAttempts { get; init; } = 25;
 
-    /// <summary>The number of lease requests that return nothing, as if a limit held the jobs back.</summary>
+    /// <summary>
+    /// The number of upcoming lease requests that return no jobs, as if a rate or concurrency limit held the jobs back.
+    /// </summary>
     public int HeldBack { get; set; }
 
     /// <summary>Whether acks with a result are rejected as invalid.</summary>

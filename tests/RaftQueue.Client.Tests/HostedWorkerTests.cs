@@ -34,7 +34,8 @@ public sealed class HostedWorkerTests
     }
 
     /// <summary>
-    /// In a rolling deployment, the new version may enqueue a job type for which the old version has no handler.
+    /// A job whose type has no handler must be released rather than failed. In a rolling deployment, the new version may enqueue
+    /// a job type that the old version does not know.
     /// </summary>
     [Fact]
     public async Task AJobWithoutAMatchingHandlerIsReleased()

@@ -124,7 +124,10 @@ public sealed class ReplyReaderTests
         Assert.Equal(("bad_reply", true), (error.Code, error.IsOutcomeUnknown));
     }
 
-    /// <summary>A proxy or a decompressing handler may deliver a response without a length.</summary>
+    /// <summary>
+    /// The client must be able to read a response that has no <c>Content-Length</c>, as a proxy or a decompressing handler may
+    /// deliver.
+    /// </summary>
     [Fact]
     public async Task AResponseWithoutContentLengthIsRead()
     {

@@ -133,7 +133,10 @@ public sealed class RetryTests
         Assert.Equal([2, 2], servers.Requests.CountBy(request => request.Uri.Host).Select(host => host.Value));
     }
 
-    /// <summary>A user typically waits for an enqueue, whereas a worker runs in the background.</summary>
+    /// <summary>
+    /// During an outage, an enqueue stops retrying sooner than a lease request does, because a user typically waits for an
+    /// enqueue, whereas a worker runs in the background.
+    /// </summary>
     [Fact]
     public async Task AnEnqueueGivesUpSoonerThanAWorker()
     {
@@ -293,7 +296,10 @@ public sealed class RetryTests
         await serving;
     }
 
-    /// <summary>A timeout while connecting or in the TLS handshake means that the request was never sent.</summary>
+    /// <summary>
+    /// A timeout while connecting or in the TLS handshake means that the request was never sent, so the client must not report
+    /// the outcome as unknown.
+    /// </summary>
     [Fact]
     public async Task AConnectionThatTakesTooLongIsDefinite()
     {

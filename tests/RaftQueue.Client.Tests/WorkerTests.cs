@@ -90,7 +90,9 @@ public sealed class WorkerTests
         Assert.Single(queue.Calls("ack"));
     }
 
-    /// <summary>The leases are so long that extensions are sent only to report progress.</summary>
+    /// <summary>
+    /// The leases in this test are long enough to need no renewal, so the worker sends an extend request only to report progress.
+    /// </summary>
     [Fact]
     public async Task ProgressIsSentSoonAndOnce()
     {
@@ -180,7 +182,8 @@ public sealed class WorkerTests
     }
 
     /// <summary>
-    /// A job whose last lease expired is dead, so no other worker runs it and the server still accepts a late ack.
+    /// When the lease of a job's last attempt expires, the job becomes dead, so no other worker runs it and the server still
+    /// accepts a late ack. The worker must therefore let the handler continue.
     /// </summary>
     [Fact]
     public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
@@ -211,7 +214,8 @@ public sealed class WorkerTests
     }
 
     /// <summary>
-    /// Creates a queue that reports the lease as lost. A read returns the job with these JSON fields, or 404 if they are null.
+    /// Creates a fake queue that reports the lease as lost when the worker extends it. Reading the job returns the JSON
+    /// properties in <c>fields</c>, or 404 if <c>fields</c> is null.
     /// </summary>
     private static FakeQueue LastAttemptEndedAs(string? fields) =>
         new("1")
@@ -244,7 +248,10 @@ public sealed class WorkerTests
         Assert.Single(queue.Calls("ack"));
     }
 
-    /// <summary>The work is done and must not be repeated just because its result was rejected.</summary>
+    /// <summary>
+    /// If the server rejects a job's result, the worker must ack the job without the result, so that finished work is not
+    /// repeated.
+    /// </summary>
     [Fact]
     public async Task ARejectedResultIsOmitted()
     {

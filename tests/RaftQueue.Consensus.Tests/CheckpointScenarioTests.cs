@@ -105,8 +105,9 @@ public sealed class CheckpointScenarioTests
         disk.Sync(2);
         lab.Node(1).Start();
 
-        // The first append follows an entry beyond the checkpoint that the node does not have. It must be rejected even though it
-        // gives that entry's term as 0, which must not match a missing entry.
+        // The first Append names a preceding entry that is after the checkpoint and that the node does not have. The node must
+        // reject it, even though the message gives that entry's term as 0, which could be mistaken for a match with a missing
+        // entry.
         lab[1].Step(Append(previous: 12, previousTerm: 0), lab.NowMs);
         lab.Sync(1);
         Assert.True(lab.InFlight[^1].Message.Reject);
@@ -121,7 +122,8 @@ public sealed class CheckpointScenarioTests
     [InlineData(6)]
     public void AnEmptyLogAfterALostCheckpointSetsAVoteFloor(long older)
     {
-        // The checkpoint at 10 was received and the log restarted after it, and then the checkpoint turned out to be corrupted.
+        // Node 1 received a checkpoint at index 10 and restarted its log after that index, but the checkpoint then turned out to
+        // be corrupted. The node has lost entries, so it must not vote.
         var lab = new Lab(3, bootstrap: false);
         lab.Prepare(2, 4, 1, 1, 1, 1, 1, 1, 1);
         SimDisk disk = lab.Node(1).Disk;
@@ -137,7 +139,7 @@ public sealed class CheckpointScenarioTests
         Assert.False(lab[1].CanVote);
         Assert.NotEqual(Role.Leader, lab[2].Role);
 
-        // The node still must not vote after a restart, regardless of what it has received in the meantime.
+        // Restarting must not lift the node's voting restriction, regardless of what the node has received in the meantime.
         lab.Node(1).Crash();
         lab.Node(1).Start();
         lab.Advance(5_000);

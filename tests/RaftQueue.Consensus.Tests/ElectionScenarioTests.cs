@@ -18,7 +18,8 @@ public sealed class ElectionScenarioTests
         Assert.Equal(Role.Candidate, lab[2].Role);
         Assert.Equal(new Term(1), lab[3].Term);
 
-        // The vote is lost with the process, so the node has promised nothing and may vote for another candidate in that term.
+        // Node 3 crashes before its vote is durable or sent, so it has promised nothing and may vote for another candidate in the
+        // same term.
         lab.Node(3).Crash();
         Assert.Equal(default, lab.Node(3).Disk.DurableHardState);
         lab.Node(3).Start();
@@ -33,7 +34,7 @@ public sealed class ElectionScenarioTests
         Assert.Equal(new HardState(new Term(1), two), lab.Node(3).Disk.DurableHardState);
     }
 
-    /// <summary>A single node has no other voters, so only its own disk can delay the election.</summary>
+    /// <summary>A single node needs no other votes, but it must not become the leader until its own vote is durable.</summary>
     [Fact]
     public void ASingleNodeLeadsOnlyWhenItsOwnVoteIsDurable()
     {
@@ -212,8 +213,8 @@ public sealed class ElectionScenarioTests
     }
 
     /// <summary>
-    /// The two corrupted nodes must be allowed to vote for the intact node, because only that node, as leader, can restore their
-    /// lost entries.
+    /// Two of three nodes have lost log entries to corruption, which restricts their voting. They must still be allowed to vote
+    /// for the intact node, because only that node, as leader, can restore their lost entries.
     /// </summary>
     [Fact]
     public void TwoCorruptedNodesElectTheNodeThatHasAllTheirLostEntries()
@@ -301,7 +302,8 @@ public sealed class ElectionScenarioTests
         lab.Settle();
         Assert.Equal(Role.Leader, lab[1].Role);
 
-        // Node 2 does not catch up, so the leader accepts proposals again after an election timeout.
+        // Node 2, the target of the leadership transfer, does not catch up, so after an election timeout the leader abandons the
+        // transfer and accepts proposals again.
         lab.Advance(350);
         Assert.False(lab[1].IsTransferring);
         lab.Propose(1);

@@ -18,7 +18,8 @@ public sealed class HungDiskScenarioTests
         lab.Cut(1, 5);
         lab.Propose(1);
 
-        // The leader cannot commit with only node 2, while nodes 2, 4 and 5 reach each other and have working disks.
+        // The leader cannot commit, because node 2 is the only reachable follower with a working disk. Nodes 2, 4 and 5 reach
+        // each other and have working disks, so one of them must take over.
         lab.Advance(LongMs);
         int leader = lab.Leader();
         Assert.Contains(leader, new[] { 2, 4, 5 });
@@ -91,7 +92,8 @@ public sealed class HungDiskScenarioTests
         lab.Isolate(1);
         Term term = lab[3].Term;
 
-        // Node 2 could not store its vote, so granting a pre-vote would only make the candidate raise the term.
+        // Node 2's disk hangs, so it could not store a vote. It must not grant a pre-vote, which would only make the candidate
+        // raise its term in vain.
         lab.Advance(LongMs);
         Assert.Equal((Role.PreCandidate, term), (lab[3].Role, lab[3].Term));
         lab.StuckDisks.Remove(2);

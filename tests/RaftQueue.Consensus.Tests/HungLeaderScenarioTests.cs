@@ -93,8 +93,8 @@ public sealed class HungLeaderScenarioTests
     }
 
     /// <summary>
-    /// Even a healthy successor needs a second working disk to be elected. Without one, the current leader can at least confirm
-    /// reads.
+    /// The leader must not step down because of a stalled log if too few voters have working disks to elect a successor. It can
+    /// at least still confirm reads.
     /// </summary>
     [Fact]
     public void TheLeaderStaysIfTooFewDisksCanStoreVotes()
@@ -138,7 +138,10 @@ public sealed class HungLeaderScenarioTests
         Assert.Equal((Role.Leader, true), (_lab[1].Role, StepsDownForLog()));
     }
 
-    /// <summary>Heartbeat replies from an older version carry no stall time, only whether the node is unfit to lead.</summary>
+    /// <summary>
+    /// Heartbeat replies from an older version do not say how long the follower has been stalled, only whether it is unfit to
+    /// lead. A stalled leader must step down for such a follower only if the follower is fit.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

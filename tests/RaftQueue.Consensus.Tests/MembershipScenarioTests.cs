@@ -56,7 +56,7 @@ public sealed class MembershipScenarioTests
         lab.Elect(1);
         lab.Advance(60);
 
-        // Removing node 4 from {1..5} needs three of five in the old half and three of four in the new one. Nodes 1 and 2 alone
+        // Removing node 4 from {1..5} needs three of the five old voters and three of the four new ones. Nodes 1 and 2 alone
         // cannot commit.
         foreach (int away in new[] { 3, 4, 5 })
             lab.Isolate(away);
@@ -145,8 +145,9 @@ public sealed class MembershipScenarioTests
     }
 
     /// <summary>
-    /// Raft thesis 4.2.2: only the removed leader has the entry that removes it, and one remaining node is permanently down. The
-    /// others are not a majority of their membership without its vote, and it votes for no node with a shorter log.
+    /// A removed leader must be able to win an election if it alone has the entry that removes it (Raft thesis 4.2.2). Here one
+    /// of the other three nodes is down. The remaining two need the removed node's vote for a majority, but cannot get it because
+    /// their logs are shorter.
     /// </summary>
     [Fact]
     public void ARemovedNodeLeadsAgainIfOnlyItHasItsRemoval()

@@ -64,8 +64,8 @@ public sealed class ReplicationScenarioTests
     }
 
     /// <summary>
-    /// If a restarted node trusted an earlier commit index, it would report itself ready before it has applied the entries in its
-    /// log.
+    /// The commit index must be reported as unknown until an entry of the current term commits. If a restarted node trusted an
+    /// earlier commit index, it could report itself ready before applying the entries in its log.
     /// </summary>
     [Fact]
     public void TheCommitIndexIsUnknownUntilAnEntryOfTheCurrentTermCommits()
@@ -185,7 +185,10 @@ public sealed class ReplicationScenarioTests
         Assert.Equal(2, lab.Checks.ReadsGranted);
     }
 
-    /// <summary>With five voters, the leader and one follower count as two, no matter how often that follower responds.</summary>
+    /// <summary>
+    /// A linearizable read needs heartbeat replies from three of the five voters. Duplicate replies from one follower must count
+    /// only once.
+    /// </summary>
     [Theory]
     [InlineData(2)]
     [InlineData(3)]

@@ -153,7 +153,8 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     /// <summary>
-    /// A job leased to the disconnected worker would be unavailable for half an hour, Faktory's default reservation.
+    /// A worker that disconnects while waiting must not be leased a job, because that job would be unavailable for half an hour,
+    /// Faktory's default lease duration.
     /// </summary>
     [Fact]
     public async Task AWorkerThatDisconnectsWhileWaitingLeasesNoJob()

@@ -61,7 +61,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
             (job["state"]!.GetValue<string>(), job["error"]!.GetValue<string>(), job["maxAttempts"]!.GetValue<int>())
         );
 
-        // Retry now instead of in about 15 seconds.
+        // Make the failed job due now, instead of waiting about 15 seconds for its retry.
         Assert.Equal(
             200,
             (

@@ -4,8 +4,8 @@ using RaftQueue.Jobs.Tests.Support;
 namespace RaftQueue.Jobs.Tests;
 
 /// <summary>
-/// A changed job keeps its position, its backoff and the validity of its expired lease token, unless the changed fields affect
-/// them.
+/// Tests editing an existing job. The job keeps its position in the queue and its retry backoff, and the token of an expired
+/// lease stays usable, unless the edited fields affect them.
 /// </summary>
 public sealed class ChangeTests : IDisposable
 {

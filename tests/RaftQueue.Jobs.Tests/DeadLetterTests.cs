@@ -85,7 +85,8 @@ public sealed class DeadLetterTests : IDisposable
     }
 
     /// <summary>
-    /// The original job stays readable as long as a dead job would, and cannot be retried in addition to its copy.
+    /// After a job is copied to the dead letter queue, the original stays readable for as long as a dead job would. Retrying the
+    /// original must be rejected, because the copy has replaced it.
     /// </summary>
     [Fact]
     public void TheOriginalIsRetainedLikeADeadJobAndCannotBeRetried()
@@ -193,8 +194,8 @@ public sealed class DeadLetterTests : IDisposable
     }
 
     /// <summary>
-    /// If the dead letter queue is in another shard, the leader delivers the job there. The job cannot change until the delivery
-    /// is confirmed.
+    /// If the dead letter queue is in another shard, the leader sends the job to that shard. The original job must stay dead and
+    /// unchanged until the delivery is confirmed.
     /// </summary>
     [Theory]
     [InlineData(true)]
@@ -263,7 +264,10 @@ public sealed class DeadLetterTests : IDisposable
         Assert.Equal(id, letter.Origin.Id);
     }
 
-    /// <summary>Shard clocks differ, so the last attempt of a job from another shard may be later than the local time.</summary>
+    /// <summary>
+    /// Shard clocks differ, so a dead-lettered job from another shard may have an attempt whose time is in this shard's future.
+    /// The job must still be leasable.
+    /// </summary>
     [Fact]
     public void AJobFromAShardWhoseTimeIsAheadIsLeased()
     {

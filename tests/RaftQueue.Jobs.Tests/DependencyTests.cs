@@ -69,7 +69,9 @@ public sealed class DependencyTests : IDisposable
         );
     }
 
-    /// <summary>A failed flow is repaired by retrying its dead jobs.</summary>
+    /// <summary>
+    /// When a job has died because its dependency died, and both are retried, the job must wait for the dependency again.
+    /// </summary>
     [Fact]
     public void ARetriedDependentWaitsForItsRetriedDependency()
     {

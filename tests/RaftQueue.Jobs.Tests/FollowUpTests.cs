@@ -84,7 +84,7 @@ public sealed class FollowUpTests : IDisposable
         Assert.EndsWith("Ok then 4", Finish(CommandType.Ack, lease, To(Next)), StringComparison.Ordinal);
     }
 
-    /// <summary>A job enqueues its successor under its own unique key, as in a chain of runs.</summary>
+    /// <summary>A job that succeeds releases its unique key, so a follow-up job that it enqueues can use the same key.</summary>
     [Fact]
     public void AJobThatSucceedsFreesItsKeyForTheNext()
     {

@@ -155,7 +155,8 @@ public sealed class GroupTests
         Assert.False(shard.Store.CanLease("q"u8, 1000, taken: 1));
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 1000));
 
-        // After the release, the job waits for its due time again and does not block jobs that are due earlier.
+        // The job was leased before its due time. Once released, it waits for that time again and must not block jobs of its
+        // group that are due earlier.
         shard.Run(CommandType.Release, Bodies.Release(ahead));
         JobId now = Assert.Single(shard.Enqueue("q", Of("b")));
         Assert.Equal(now, Assert.Single(shard.Lease("q", 10)).Job);

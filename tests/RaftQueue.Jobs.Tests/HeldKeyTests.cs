@@ -29,7 +29,8 @@ public sealed class HeldKeyTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     /// <summary>
-    /// With an idempotency key, a large response would also enlarge the state, where it is stored until the key expires.
+    /// The response to a duplicate enqueue must omit the existing job's result if that is long. With an idempotency key, the
+    /// response is also stored in the replicated state until the key expires.
     /// </summary>
     [Theory]
     [InlineData(null)]

@@ -185,7 +185,8 @@ public sealed class KeysTests
     }
 
     /// <summary>
-    /// Simulates a long-running worker that leases one job at a time, with a new idempotency key for each request.
+    /// A long-running worker leases one job at a time, with a new idempotency key for each request. Its requests must keep
+    /// succeeding although it uses far more keys than the table can hold.
     /// </summary>
     [Fact]
     public void ABusyWorkerNeverExhaustsTheKeyTable()

@@ -118,7 +118,8 @@ public sealed class QueueRemovalTests : IDisposable
         Assert.Null(_shard.Replica.Queue("q"));
         Assert.All(before, id => Assert.Equal("none", _shard.Text(id)));
 
-        // This job belongs to a new queue with the same name, which did not exist at the time of the deletion.
+        // Enqueuing after the queue was deleted creates a new queue with the same name. The earlier deletion must not affect this
+        // job.
         JobId job = Assert.Single(_shard.Enqueue("q", held));
         Assert.DoesNotContain(job, before);
         _shard.Replica.Reopen();

@@ -50,7 +50,10 @@ public sealed class PackageTests
         Prop.ForAll(Values.Any.ToArbitrary(), value => Encode(value).AsSpan().SequenceEqual(value.Encode())).Check(s_config);
     }
 
-    /// <summary>This writer does not write floats, but clients send them.</summary>
+    /// <summary>
+    /// RaftQueue's reader must read floats that the third-party MessagePack package wrote. RaftQueue's own writer never writes
+    /// floats, but clients send them.
+    /// </summary>
     [Fact]
     public void ThisReaderReadsFloatsOfThePackage() =>
         Prop.ForAll(ArbMap.Default.ArbFor<double>(), number =>

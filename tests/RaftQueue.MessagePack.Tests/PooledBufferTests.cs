@@ -91,8 +91,8 @@ public sealed class PooledBufferTests
         using var buffer = new PooledBuffer();
         byte[] text = new byte[100];
         WriteJob(buffer, text);
-        // The runtime may allocate once on this thread when it recompiles a method. An allocating buffer would allocate on every
-        // attempt.
+        // Measure up to three times, because the runtime may allocate once on this thread when it recompiles a method. If the
+        // buffer itself allocated, it would do so every time.
         long allocated = long.MaxValue;
         for (int attempt = 0; attempt < 3 && allocated != 0; attempt++)
         {

@@ -45,7 +45,10 @@ public sealed class RowSenderTests
         Assert.All(_rows, row => Assert.Null(row.RejectionReason));
     }
 
-    /// <summary>If the response does not identify the invalid job, the sender searches for it.</summary>
+    /// <summary>
+    /// If the cluster rejects a batch without identifying the invalid job, the sender must find that job itself, so that the
+    /// other jobs are still enqueued.
+    /// </summary>
     [Fact]
     public async Task OneInvalidJobDoesNotBlockTheOthers()
     {

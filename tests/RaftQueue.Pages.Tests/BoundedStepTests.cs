@@ -6,8 +6,8 @@ namespace RaftQueue.Pages.Tests;
 public sealed class BoundedStepTests
 {
     /// <summary>
-    /// All resident pages were used repeatedly, so an unbounded search by the CLOCK eviction algorithm would pass over them
-    /// several times before it found a page to evict.
+    /// The search for a page to evict must visit a bounded number of pages. Here all resident pages were used repeatedly, so an
+    /// unbounded search by the CLOCK algorithm would pass over them several times.
     /// </summary>
     [Fact]
     public void TheSearchForVictimsDoesNotGrowWithMemory()
@@ -115,8 +115,8 @@ public sealed class BoundedStepTests
         while (world.Store.CleanUpStep())
         {
             long now = world.Store.Counters.ResidentPages;
-            // Skip the first cleanup step, which releases at once all memory frames that the checkpoint writer had already
-            // copied.
+            // Skip the first cleanup step, because it releases in one go the memory of all pages that the checkpoint writer has
+            // already copied.
             if (steps++ > 0)
                 Assert.InRange(before - now, 0, 1024 + 256);
             before = now;
@@ -127,7 +127,7 @@ public sealed class BoundedStepTests
     }
 
     /// <summary>
-    /// If memory is short, frames that the checkpoint writer has already copied are reused before any page is evicted.
+    /// If memory is short, page buffers that the checkpoint writer has already copied must be reused before any page is evicted.
     /// </summary>
     [Fact]
     public void FramesThatTheWriterCopiedAreReusedWhileItWrites()

@@ -1,8 +1,8 @@
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>
-/// Memory is allocated in huge pages and released only in complete huge pages, because the remainder of a split huge page stays
-/// slow permanently.
+/// Tests the pool of page buffers. It allocates memory in OS huge pages and must release only whole huge pages, because releasing
+/// part of one splits it and makes access to the rest permanently slower.
 /// </summary>
 public sealed class BufferPoolTests : IDisposable
 {

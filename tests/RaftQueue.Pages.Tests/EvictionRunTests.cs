@@ -95,8 +95,8 @@ public sealed class EvictionRunTests
     }
 
     /// <summary>
-    /// Growing the file blocks on the disk, so the apply loop accepts scattered free slots. Only background threads grow the file
-    /// to get longer contiguous runs.
+    /// When the apply loop evicts pages, it must use scattered free slots instead of growing the file, because growing blocks on
+    /// the disk. Only background threads may grow the file to get consecutive free slots.
     /// </summary>
     [Fact]
     public void TheApplyLoopDoesNotGrowTheFileForRuns()
@@ -104,8 +104,8 @@ public sealed class EvictionRunTests
         var world = new CheckpointWorld(74, new CheckpointOptions { ExtentBytes = 64 * 4096 });
         for (int i = 1; i < Pages; i++)
             world.Store.Allocate();
-        // The file's size limit is proportional to the state. This state is large enough that the file may grow to provide
-        // consecutive free slots.
+        // How far the file may grow is proportional to the size of the state. This test's state is large enough that the file may
+        // grow to provide consecutive free page slots.
         world.Checkpoint();
         SlotFile slots = world.File.Slots;
         StoreSlots store = slots.Open();
@@ -122,8 +122,8 @@ public sealed class EvictionRunTests
     }
 
     /// <summary>
-    /// The file has enough free slots, but few of them are contiguous. On a nearly full disk it must use them anyway instead of
-    /// growing into the space reserved for the log.
+    /// The checkpoint file has enough free page slots, but few of them are contiguous. On a nearly full disk, the scattered slots
+    /// must be used instead of growing the file into the space reserved for the log.
     /// </summary>
     [Theory]
     [InlineData(true)]

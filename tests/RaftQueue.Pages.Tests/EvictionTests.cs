@@ -116,7 +116,10 @@ public sealed class EvictionTests
         Assert.IsType<DiskException>(Assert.Single(reported));
     }
 
-    /// <summary>All resident pages are dirty, a checkpoint is being written, and every page changes again.</summary>
+    /// <summary>
+    /// Every page in memory is dirty and changes again while a checkpoint is being written. The changed pages must be written to
+    /// disk early, so that memory use stays bounded.
+    /// </summary>
     [Fact]
     public void ChangesDuringACheckpointAreWrittenEarlyAndMemoryStaysBounded()
     {
@@ -150,8 +153,8 @@ public sealed class EvictionTests
     }
 
     /// <summary>
-    /// Covers pages that are resident, in the last checkpoint, evicted since then, or part of a checkpoint that is in progress or
-    /// was aborted.
+    /// The state hash must be correct without loading any page into memory, whether a page is resident, in the last checkpoint,
+    /// evicted since then, or part of a checkpoint that is in progress or was aborted.
     /// </summary>
     [Fact]
     public void TheInPlaceHashCoversAllPagesWithoutLoadingAny()

@@ -22,7 +22,8 @@ public sealed class FailedSyncTests
             world.Model.Write(world.Store, page, world.Random);
         Assert.True(world.File.Slots.UnsyncedBytes > 0);
         world.Disk.FailNext(DiskOperation.DataSync);
-        // Simulates the eviction loop, which would then stop the node.
+        // Sync the file as the background loop that evicts pages does. In a real node, this failure would make that loop stop the
+        // node.
         Assert.Throws<DiskException>(() => world.File.Sync());
 
         Assert.Throws<DiskException>(() => world.Checkpoint()); // The checkpoint loop is still running at this point.

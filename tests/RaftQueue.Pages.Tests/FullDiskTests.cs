@@ -74,7 +74,10 @@ public sealed class FullDiskTests
         Assert.True(world.Check().IsClean);
     }
 
-    /// <summary>Other processes can fill the disk at any time, so the free space inside the file must be sufficient.</summary>
+    /// <summary>
+    /// Checkpoints must keep succeeding after other processes have filled the disk, using only the free space reserved inside the
+    /// checkpoint file.
+    /// </summary>
     [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]

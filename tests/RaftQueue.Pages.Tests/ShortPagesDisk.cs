@@ -84,7 +84,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public void DataSync()
     {
-        // Nothing here outlives the process.
+        // There is nothing to sync, because the file exists only in memory.
     }
 
     public void Allocate(long length) => Length = Math.Max(Length, length);
@@ -93,7 +93,7 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public void Advise(DiskAdvice advice, long offset, long length)
     {
-        // The entire file is in memory.
+        // Access hints are ignored, because the entire file is in memory.
     }
 
     public unsafe void Dispose()

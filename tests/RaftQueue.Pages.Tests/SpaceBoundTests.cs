@@ -26,7 +26,9 @@ public sealed class SpaceBoundTests
     }
 
     /// <summary>
-    /// The worst case: every page changes and is evicted before a checkpoint, between two checkpoints, and while one is written.
+    /// In the worst case, every page changes and is evicted before a checkpoint, between two checkpoints, and while one is
+    /// written, which would put four copies of the state in the file. The file must discard the older checkpoint instead of
+    /// growing that far.
     /// </summary>
     [Fact]
     public void TheOlderCheckpointIsDiscardedBeforeTheFileGrowsFurther()
@@ -65,8 +67,8 @@ public sealed class SpaceBoundTests
     }
 
     /// <summary>
-    /// If space is needed, file slots that only a reader retains are reclaimed. The reader must then report its pages as missing,
-    /// and never return the slots' new content.
+    /// When space is needed, an old checkpoint is discarded even if a reader still has it open. The reader must then report its
+    /// pages as missing, and never return the data that has overwritten them.
     /// </summary>
     [Fact]
     public void AReaderIsRevokedWhenItsCheckpointIsDiscarded()
@@ -101,7 +103,9 @@ public sealed class SpaceBoundTests
         world.Reopen();
     }
 
-    /// <summary>Runs a workload that would need four copies of the state.</summary>
+    /// <summary>
+    /// Runs a workload that would need disk space for four copies of the state unless the older checkpoint is discarded.
+    /// </summary>
     /// <param name="crashAt">The disk operation at which to crash, or null to run to completion.</param>
     /// <param name="discardedAt">The number of disk operations when the older checkpoint was first seen to be discarded.</param>
     private static CheckpointWorld FourCopies(long? crashAt, out long discardedAt)

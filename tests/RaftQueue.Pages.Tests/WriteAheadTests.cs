@@ -91,8 +91,8 @@ public sealed class WriteAheadTests
     }
 
     /// <summary>
-    /// Starts a checkpoint while background page writes are in flight, with and without later changes to those pages, and with
-    /// and without aborting the checkpoint.
+    /// Starts a checkpoint while background page writes are in flight. The checkpoint must capture the pages as they were at its
+    /// start. Runs with and without later changes to those pages, and with and without aborting the checkpoint.
     /// </summary>
     [Theory]
     [InlineData(false, false)]

@@ -53,7 +53,9 @@ public sealed class ClusterChangeTests
         Assert.Equal(leader, cluster.Leader());
     }
 
-    /// <summary>The node can be started before or after it is added.</summary>
+    /// <summary>
+    /// A node that is added to the cluster must become a voter of every shard, whether it is started before or after it is added.
+    /// </summary>
     [Theory]
     [InlineData(1, true)]
     [InlineData(1, false)]
@@ -121,7 +123,8 @@ public sealed class ClusterChangeTests
     }
 
     /// <summary>
-    /// When the node returns, the other members that it knows are down, so it must accept a leader that joined in its absence.
+    /// A node is down while a new member joins and becomes the leader. When the node returns, the other members that it knows are
+    /// down. It must follow the new leader although its own membership does not list that leader.
     /// </summary>
     [Fact]
     public void ANodeThatWasDownFollowsAnUnknownNewLeader()
@@ -139,7 +142,8 @@ public sealed class ClusterChangeTests
     }
 
     /// <summary>
-    /// The removed node responds to its in-flight requests and knows when to exit. The leader can be removed too.
+    /// A node that is removed from the cluster must respond to its in-flight requests before it signals that it can exit. This
+    /// applies to both a follower and the leader.
     /// </summary>
     [Theory]
     [InlineData(true)]

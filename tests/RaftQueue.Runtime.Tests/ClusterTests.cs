@@ -37,7 +37,7 @@ public sealed class ClusterTests
         Assert.Null(cluster.Leader());
         foreach (SimulatedNode node in cluster.Nodes)
             node.Disk.CapacityBytes = null;
-        // New work is rejected until the log has retried and found space.
+        // The disks have space again, but enqueues are rejected until the log writer retries and notices that, so keep trying.
         CommandOutcome outcome = cluster.Enqueue(cluster.AwaitLeader(), "work", "1");
         for (int waited = 0; outcome.Kind == OutcomeKind.NotApplied && waited < 50; waited++)
         {
@@ -193,7 +193,7 @@ public sealed class ClusterTests
         cluster.Crash(victim, CrashMode.PowerLoss);
         cluster.Wipe(victim);
 
-        // Only the leader of shard 0 reaches the node before it restarts.
+        // Disconnect the wiped node from node 2, so that it receives entries for shard 0 but not for shard 1 before it restarts.
         cluster.Network.Cut(cluster[2].Id, victim.Id);
         cluster.Start(victim);
         cluster.RunUntil(
@@ -234,7 +234,8 @@ public sealed class ClusterTests
             cluster.Network.Cut(other.Id, wiped.Id);
         }
 
-        // The old leader adds the wiped node in an entry that only these two nodes hold and that the others never receive.
+        // When the wiped node starts, the old leader adds it to the membership. Only these two nodes store that log entry; the
+        // others never receive it.
         cluster.Start(wiped);
         cluster.RunUntil(
             () => wiped.Node!.Status().Shards[0].LastIndex.Value > 0,

@@ -16,7 +16,8 @@ public sealed class DefiniteOutcomeTests
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
         cluster.Enqueue(follower, "work", "0");
 
-        // The request is sent twice: the first copy waits at the leader, and the second is rejected.
+        // Stall the leader, so that the first copy of the request waits there while the follower sends a second copy, which is
+        // rejected.
         leader.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 100_000);
         Task<CommandOutcome> enqueued = cluster.EnqueueAsync(follower, "work", "1").AsTask();
         PendingRequest request = AwaitCopies(cluster, follower, 1);

@@ -46,8 +46,8 @@ public sealed class EntryBuilderTests
     }
 
     /// <summary>
-    /// Sends the commands through real frames that are reassembled from fragments. All replicas, including a restarted one, must
-    /// have the same state.
+    /// Sends large commands through each node, so that forwarded ones are split into fragments and reassembled. All replicas,
+    /// including a restarted one, must have the same state.
     /// </summary>
     [Fact]
     public void LongCommandsThroughFollowersAreTheSameOnAllNodes()

@@ -17,7 +17,8 @@ public sealed class EntryReadAheadTests
         long next = 1;
         for (int slice = 1; next <= Entries; slice++)
         {
-            // Each round commits more entries than it takes, so it leaves entries in the buffer for the next round.
+            // Each round commits 70 more entries but takes only 60 from the read-ahead buffer, so entries remain buffered for the
+            // next round.
             var committed = new LogIndex(Math.Min(Entries, slice * 70));
             Assert.True(ahead.TryRead(new LogIndex(next), committed));
             for (int i = 0; i < 60 && ahead.Take(committed) is { } entry; i++)

@@ -58,8 +58,8 @@ public sealed class FullDiskLeaderTests
     }
 
     /// <summary>
-    /// The leader must reject new work even though its own disk has space. Otherwise the followers would use up their reserve for
-    /// finishing jobs and could not allocate a log segment at their next start.
+    /// The leader must reject new work even though its own disk has space. Otherwise the followers would use up the disk space
+    /// that they reserve for finishing jobs, and could not allocate a log segment at their next start.
     /// </summary>
     [Fact]
     public void NewWorkIsRejectedWhenBothFollowersAreFull()

@@ -20,7 +20,8 @@ public sealed class HungFollowerTests
             cluster.Network.Cut(away.Id, leader.Id);
         }
 
-        // Only the leader and one follower write this entry, which is two of five.
+        // Only the leader and one follower write this entry. Two of five nodes are not a majority, so this leader cannot commit
+        // it.
         ValueTask<CommandOutcome> open = cluster.EnqueueAsync(leader, "work", "2");
         cluster.RunUntil(
             () => cluster.Leader() is { } now && others[1..].Contains(now),

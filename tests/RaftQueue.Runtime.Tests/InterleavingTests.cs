@@ -8,7 +8,9 @@ using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Regression tests that each reproduce one specific interleaving of loops and frames.</summary>
+/// <summary>
+/// Regression tests that each reproduce one specific interleaving of event loop iterations and network messages.
+/// </summary>
 public sealed class InterleavingTests
 {
     [Fact]
@@ -65,7 +67,8 @@ public sealed class InterleavingTests
         cluster.RunUntil(() => follower.Node!.IsReady && cluster.Network.IsConnected(leader.Id, follower.Id), "it is back");
         cluster.RunFor(500);
 
-        // Stall the leader, so that only the read index reply from before the follower's restart could let this read proceed.
+        // Stall the leader so that it cannot confirm the new read. The read must not complete when a delayed read index reply
+        // from before the follower's restart arrives.
         leader.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 150_000);
         Task<ReadOutcome> read = Read(follower).AsTask();
         cluster.RunFor(20);
@@ -105,7 +108,7 @@ public sealed class InterleavingTests
         for (int i = 0; i < 100; i++)
         {
             // The request that waits on both queues takes both jobs, although the leader has already proposed a lease command for
-            // the second request.
+            // the request that waits only on "second". That request must still complete.
             Task<CommandOutcome> both = Lease(leader, ["first", "second"], 10, waitMs: 30_000);
             cluster.RunFor(5);
             Task<CommandOutcome> second = Lease(leader, ["second"], 1, waitMs: 20);

@@ -48,7 +48,8 @@ public sealed class LeaderClockTests
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs, _clock.NowMs);
 
-        // Of the two nodes that are ahead, the earlier time is used.
+        // Two of the three clocks are now ahead, by 5 s and 9 s. The leader's clock must advance by only 5 s, the time that a
+        // majority has reached.
         _clock.Observe(new NodeId(3), _true.WallUnixMs + 9_000);
         _clock.Correct(Voters);
         Assert.Equal(_true.WallUnixMs + 5_000, _clock.NowMs);
@@ -66,7 +67,10 @@ public sealed class LeaderClockTests
         Assert.Equal(_true.WallUnixMs - 100, _clock.NowMs);
     }
 
-    /// <summary>Only three of five clocks are known, and the two that are ahead are not a majority.</summary>
+    /// <summary>
+    /// The leader knows only three of the five clocks. Two of them are far ahead, but they are not a majority, so cluster time
+    /// must not jump forward.
+    /// </summary>
     [Fact]
     public void TwoOfFiveNodesCannotStepTheClock()
     {

@@ -46,7 +46,8 @@ public sealed class NewLeaderTimeTests
         Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_next, "work", "2").Kind);
         Assert.InRange((_cluster.Clock.MonotonicMicroseconds - before) / 1000, 20, 40);
 
-        // With only two clocks, the leader cannot determine which one is correct.
+        // The new leader's time stays behind: it knows only its own slow clock and one other, so it cannot determine which is
+        // correct.
         Assert.InRange(BehindMs(), SampleLifeMs, -SlowMs);
     }
 

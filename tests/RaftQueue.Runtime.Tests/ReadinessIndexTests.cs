@@ -26,7 +26,10 @@ public sealed class ReadinessIndexTests
         Assert.Equal(new LogIndex(200), target.Index);
     }
 
-    /// <summary>A node that was disconnected lacks the entries committed since, even if it was ready before.</summary>
+    /// <summary>
+    /// A node that was disconnected lacks the entries that were committed in the meantime. After it reconnects, it must reach the
+    /// current commit index to count as ready, even if it was ready before.
+    /// </summary>
     [Fact]
     public void AfterReconnectingTheTargetIsTheCurrentCommit()
     {

@@ -67,7 +67,7 @@ public sealed class RequestLifecycleTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         Proposals proposals = leader.Node!.Parts.Replica.Shards[0].Proposals;
-        // No loop runs in between, so nothing becomes durable.
+        // No event loop runs while these commands are proposed, so none of their entries becomes durable.
         long now = cluster.Clock.MonotonicMicroseconds;
         for (int added = 0; proposals.IsEmpty; added++)
         {

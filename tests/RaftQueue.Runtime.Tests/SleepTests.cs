@@ -21,7 +21,8 @@ public sealed class SleepTests
         cluster.RunFor(EightHoursMs + 1_000);
         Assert.InRange(BehindMs(cluster), 0, 100);
 
-        // A request right after the resume must not be stamped with the time before the suspend.
+        // A request that arrives right after the machines resume must get the current time as its timestamp, not the time before
+        // they were suspended.
         foreach (SimulatedNode node in cluster.Nodes)
             node.Sleep(EightHoursMs);
         cluster.RunFor(EightHoursMs);
@@ -32,7 +33,10 @@ public sealed class SleepTests
         Assert.Single(Lease(cluster, leader));
     }
 
-    /// <summary>A response that was in flight when all machines were suspended carries the time before the suspend.</summary>
+    /// <summary>
+    /// A peer's response that was in flight when all machines were suspended carries a clock reading from before the suspend. The
+    /// leader must ignore that reading, or a delayed job could run early.
+    /// </summary>
     [Fact]
     public void AClockSampleFromBeforeASuspendIsIgnored()
     {

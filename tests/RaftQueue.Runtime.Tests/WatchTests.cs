@@ -77,8 +77,8 @@ public sealed class WatchTests
     }
 
     /// <summary>
-    /// Models nodes that share one stalled disk. No other node would be a better leader, so an election would only interrupt
-    /// service.
+    /// All nodes' disks stall at once, as if they shared one disk. The leader must stay, because no other node would do better.
+    /// It must step down once the followers' disks recover while its own is still stalled.
     /// </summary>
     [Fact]
     public void ALeaderStaysWhileAllLogsAreStalledAndStepsDownOnceFollowersRecover()
@@ -100,7 +100,8 @@ public sealed class WatchTests
     }
 
     /// <summary>
-    /// Each follower is unhealthy in one way: the log of the first is also stalled, and the apply loop of the second is stuck.
+    /// A leader whose log is stalled must keep leading until a follower is fully healthy. At first neither is: one follower's log
+    /// is also stalled, and the other's apply loop is stuck.
     /// </summary>
     [Fact]
     public void ALeaderWithAStalledLogStaysUntilAFollowerIsFullyHealthy()
@@ -230,8 +231,8 @@ public sealed class WatchTests
         cluster.Nodes.FindAll(each => each != node);
 
     /// <summary>
-    /// When the victim requests the state hash at an index, injects different hashes from the given nodes before their real
-    /// responses arrive. Returns a function that gets the number of injected responses.
+    /// When the node under test requests its peers' state hashes at a log index, injects different hashes from the given nodes
+    /// before their real responses arrive. Returns a function that gets the number of injected responses.
     /// </summary>
     private static Func<int> Contradict(
         SimulatedCluster cluster,

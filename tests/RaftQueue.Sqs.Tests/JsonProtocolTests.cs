@@ -86,7 +86,10 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(body, (await _http.ReceiveAsync("others"))!["Body"]!.GetValue<string>());
     }
 
-    /// <summary>With a length of 200,000, the message attributes are too large to be stored in the job's headers.</summary>
+    /// <summary>
+    /// Message attributes must be received as they were sent. This includes those of length 200,000, which are too large to be
+    /// stored in the job's headers.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(200_000)]

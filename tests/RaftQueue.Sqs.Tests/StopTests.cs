@@ -8,7 +8,8 @@ public sealed class StopTests
     [Fact]
     public async Task ShutdownCompletesWaitingRequests()
     {
-        // The drain timeout is shorter than the request's wait, so the request is aborted if the shutdown fails to complete it.
+        // The shutdown timeout (45 s) is shorter than the request's long poll (60 s). Unless the shutdown completes the request
+        // early, the request is aborted and the test fails.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Task<Reply> waiting = node.Http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":60}""");

@@ -88,7 +88,8 @@ public sealed class DiskFullTests
     }
 
     /// <summary>
-    /// The disk is full and the log has also used up its reserve, so it cannot append. Any number of restarts must still succeed.
+    /// A node must be able to restart any number of times when the disk is full and its write-ahead log has also used up its
+    /// preallocated segments, so that it cannot append.
     /// </summary>
     [Fact]
     public void AStuckLogRestartsRepeatedly()
@@ -108,7 +109,7 @@ public sealed class DiskFullTests
             fixture.Run();
         }
 
-        // Releasing entries frees space for new ones.
+        // Marking the old entries as no longer needed (`Release`) must free disk space for the new ones.
         wal.Append(Shard0, TestEntries.Range(0, 1, last + 1, last + 20, 2000));
         fixture.Run();
         wal.Release(Shard0, new LogIndex(last));

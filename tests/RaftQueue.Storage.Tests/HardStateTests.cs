@@ -20,7 +20,8 @@ public sealed class HardStateTests
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, name), at, at % 8);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);
 
-            // Recovery rewrote the corrupt hard state file, so corruption of the other copy must now be tolerated.
+            // The term and vote are stored in two files. Recovery rewrote the corrupt one, so they must now survive corruption of
+            // the other.
             string other = name == "hardstate-a" ? "hardstate-b" : "hardstate-a";
             fixture.Disk.FlipBit(Path.Combine(WalFixture.Directory, other), 30, 1);
             Assert.Equal(Voted, fixture.CrashAndOpen(CrashMode.PowerLoss).Recovered(Shard0).HardState);

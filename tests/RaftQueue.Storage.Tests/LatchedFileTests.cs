@@ -45,7 +45,10 @@ public sealed class LatchedFileTests
         Assert.Equal(1 << 20, file.Length);
     }
 
-    /// <summary>Allocation writes and syncs the file. If that fails, other writes to the file may have been lost too.</summary>
+    /// <summary>
+    /// Preallocating space writes and syncs the file, so a failure there must be treated as a failed sync: other writes to the
+    /// file may have been lost too.
+    /// </summary>
     [Theory]
     [InlineData("fdatasync", NoSpace)]
     [InlineData("pwritev", 5)]

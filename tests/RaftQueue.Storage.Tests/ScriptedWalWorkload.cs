@@ -133,8 +133,8 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
 
     private void NoteReported(int shard, long index, long term)
     {
-        // Find the newest version of the expected log that ends with this entry. The log processes calls in order, so no later
-        // version has been written.
+        // Find the newest snapshot of the expected log that ends with the entry reported as persisted. Writes are processed in
+        // order, so no later snapshot has reached the disk.
         int version = _versions[shard].FindLastIndex(log => log.Count > 0 && log.Keys.Max() == index && log[index] == term);
         Assert.True(version >= 0, $"shard {shard}: reported index {index} in term {term}, which was never the end of the log");
         _reportedVersion[shard] = Math.Max(_reportedVersion[shard], version);
@@ -190,14 +190,16 @@ internal sealed class ScriptedWalWorkload(WalOptions options, ulong seed) : IWal
                 + $"the reported log nor a later one; the reported log was {Describe(_versions[shard][_reportedVersion[shard]])}"
         );
 
-        // The recovered version is now durable, and the later versions are lost permanently.
+        // The version of the log that recovery found is now the durable one. Discard the later expected versions, because the
+        // crash lost them permanently.
         _versions[shard].RemoveRange(version + 1, _versions[shard].Count - version - 1);
         _reportedVersion[shard] = version;
     }
 
     /// <summary>
-    /// Returns the position in <c>_versions</c> of the expected log that matches the recovered one, ignoring released entries.
-    /// Returns -1 if no version matches that is at least as new as the last one reported as persisted.
+    /// Returns the position in <c>_versions</c>, the history of the log's expected contents, of the version that matches the
+    /// recovered log. Entries that were released for deletion may be missing. Returns -1 if there is no match, or if the only
+    /// matches are older than the last version reported as persisted.
     /// </summary>
     private int FindVersion(int shard, Dictionary<long, long> found, RecoveredShard recovered)
     {

@@ -28,8 +28,8 @@ public sealed class SegmentPreparationTests
         long before = fixture.Disk.CountOf(DiskOperation.Allocate);
         Assert.Equal(2, Spares(fixture).Count());
 
-        // The two preallocated spare segments and the rest of the current segment suffice, so the log loop allocates nothing even
-        // as the spares run out.
+        // The two preallocated spare segments and the rest of the current segment hold these entries, so writing the log must
+        // allocate no disk space, even as the spares run out.
         long index = Append(fixture, 1, until: () => !Spares(fixture).Any());
         Assert.Equal(before, fixture.Disk.CountOf(DiskOperation.Allocate));
 
@@ -147,7 +147,9 @@ public sealed class SegmentPreparationTests
             .Where(name => name.EndsWith(".spare", StringComparison.Ordinal))
             .Select(name => $"{WalDirectory}/{name}");
 
-    /// <summary>Appends entries until the condition holds, running only the log loop.</summary>
+    /// <summary>
+    /// Appends entries until the condition holds. Only the loop that writes the log runs, so no new spare segments are prepared.
+    /// </summary>
     private static long Append(WalFixture fixture, long index, Func<bool> until)
     {
         for (int count = 0; count < 500; count++)

@@ -52,15 +52,18 @@ internal sealed class WalFixture
         }
     }
 
-    /// <summary>Runs the log loop, but not the segment preparation loop, until it is no longer due.</summary>
+    /// <summary>
+    /// Runs the write-ahead log's loop until it has no more work at the current time. The loop that prepares new segments is not
+    /// run.
+    /// </summary>
     public void RunLog()
     {
         while (Wal.RunOnce() <= Clock.MonotonicMicroseconds) { }
     }
 
     /// <summary>
-    /// Runs the loops and advances the clock until the idle log writes its sync mark, which records that everything before it was
-    /// synced.
+    /// Runs the loops and advances the clock until the idle log writes a sync mark, a record which states that everything before
+    /// it was synced.
     /// </summary>
     public void RunToMark()
     {

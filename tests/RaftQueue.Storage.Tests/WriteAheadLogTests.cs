@@ -85,7 +85,10 @@ public sealed class WriteAheadLogTests
         Assert.Equal([1, 1, 1, 1, 2, 2], TestEntries.ReadAll(wal, 0).Select(entry => entry.Term.Value));
     }
 
-    /// <summary>Reads for replication run on the loop that also sends heartbeats, so they must not block.</summary>
+    /// <summary>
+    /// Log reads for replication run on the loop that also sends heartbeats, so they must avoid waiting for the disk. A read may
+    /// block only after many non-blocking attempts have failed.
+    /// </summary>
     [Fact]
     public void AReplicationReadBlocksOnlyAfterManyNonBlockingAttempts()
     {

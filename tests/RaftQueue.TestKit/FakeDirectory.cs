@@ -19,7 +19,9 @@ internal sealed class FakeDirectory
 
     public void Rename(string from, string to) => Do(new Change(from, to, Names[from]));
 
-    /// <summary>Returns whether the medium has a directory entry with this name for this file.</summary>
+    /// <summary>
+    /// Returns whether a directory entry with this name for this file has been synced to the simulated storage device.
+    /// </summary>
     public bool IsDurable(string name, FakeInode inode) =>
         _durable.TryGetValue(name, out FakeInode? held) && ReferenceEquals(held, inode);
 
@@ -69,7 +71,8 @@ internal sealed class FakeDirectory
         if (change.Added is null)
             return;
 
-        // A file has only one name, even if an earlier rename was lost.
+        // Remove the file's other names. The simulated file system gives each file only one name, even if a crash lost an earlier
+        // rename.
         foreach (
             string other in names.Where(pair => ReferenceEquals(pair.Value, change.Inode)).Select(pair => pair.Key).ToArray()
         )

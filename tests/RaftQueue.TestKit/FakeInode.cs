@@ -73,7 +73,7 @@ internal sealed class FakeInode
         AllocatedBytes = Math.Min(AllocatedBytes, length);
     }
 
-    /// <summary>Extends the file with zeros that count as allocated.</summary>
+    /// <summary>Extends the file to <c>length</c> with zeros, and counts the added bytes as allocated disk space.</summary>
     public void Extend(long length)
     {
         Length = Math.Max(Length, length);
@@ -119,7 +119,7 @@ internal sealed class FakeInode
         AllocatedBytes = Length;
     }
 
-    /// <summary>Flips a bit, both on the medium and for readers.</summary>
+    /// <summary>Flips a bit both in the file's durable content and in the cached content that reads return.</summary>
     public void FlipBit(long offset, int bit)
     {
         _wasCorrupted = true;
@@ -139,7 +139,9 @@ internal sealed class FakeInode
         }
     }
 
-    /// <summary>Reverts a range to the content that the medium held before the range was last synced.</summary>
+    /// <summary>
+    /// Simulates a lost write: reverts a byte range to the content that the simulated disk held before the range was last synced.
+    /// </summary>
     public void MakeStale(long offset, int length)
     {
         _wasCorrupted = true;
@@ -152,7 +154,10 @@ internal sealed class FakeInode
         }
     }
 
-    /// <summary>Returns whether the medium holds these bytes as readers see them. Corruption is ignored.</summary>
+    /// <summary>
+    /// Returns whether this byte range is durable, meaning that the simulated storage medium holds the same data that a read
+    /// returns. Injected corruption is ignored.
+    /// </summary>
     public bool IsDurable(long offset, int length)
     {
         if (offset + length > DurableLength)

@@ -3,7 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.TestKit;
 
 /// <summary>
-/// A 4 KiB page of a <see cref="FakeInode"/>. It also stores the medium's content while that differs from the current content.
+/// A 4 KiB page of a simulated file (<see cref="FakeInode"/>). While it has unsynced changes, it holds both the content that
+/// readers see and the older content on the simulated disk.
 /// </summary>
 internal sealed class FakePage
 {
@@ -35,7 +36,9 @@ internal sealed class FakePage
         return true;
     }
 
-    /// <summary>Gets the content on the medium. Callers must not modify it.</summary>
+    /// <summary>
+    /// Gets the page's content on the simulated storage device, which excludes unsynced writes. Callers must not modify it.
+    /// </summary>
     public byte[] Medium => _durable ?? Current;
 
     /// <summary>
@@ -52,8 +55,8 @@ internal sealed class FakePage
     {
         if (_durable is null)
         {
-            // This is the first unsynced write, so keep the existing array as the medium's content. Readers get a new array,
-            // initialized with the bytes that this write does not cover.
+            // This is the page's first write since it was synced, so keep the existing array as the durable content. Reads use a
+            // new array, initialized with the bytes that this write does not cover.
             _durable = Current;
             Current = PageArrays.Rent();
             int end = offset + data.Length;
@@ -142,7 +145,8 @@ internal sealed class FakePage
     }
 
     /// <summary>
-    /// Reverts a range to its content before the last sync of this page, or to zeros if the page was never synced.
+    /// Simulates a lost write: reverts a byte range to the content that it had before the last sync of this page, or to zeros if
+    /// the page was never synced.
     /// </summary>
     public void MakeStale(int offset, int length) =>
         Corrupt(offset, _previous is null ? new byte[length] : _previous.AsSpan(offset, length).ToArray());
@@ -184,7 +188,9 @@ internal sealed class FakePage
             (_mediumCorruption ??= []).Add((from, to));
     }
 
-    /// <summary>Returns a writable array with the medium's content.</summary>
+    /// <summary>
+    /// Returns a writable array with the page's content on the simulated storage device, which excludes unsynced writes.
+    /// </summary>
     private byte[] Durable() => _durable = PageArrays.EnsureWritable(_durable!);
 
     private void Keep(int sector, int from, int to)

@@ -90,7 +90,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
     }
 
     /// <summary>
-    /// Until the given time, stalls the loops with this name after each iteration. Simulates a disk on which every call is slow.
+    /// Until the given time, pauses the event loops with this name for <c>microsecondsPerSlice</c> after each iteration. This
+    /// simulates a disk on which every call is slow.
     /// </summary>
     public void Slow(string name, long microsecondsPerSlice, long untilMicroseconds)
     {

@@ -55,7 +55,8 @@ public sealed class ClusterSecretTests
     }
 
     /// <summary>
-    /// An attacker at the address of a node that is down relays the authentication exchange between two other nodes.
+    /// An attacker at the address of a node that is down relays the authentication exchange between two other nodes. The relayed
+    /// proof of the cluster secret must be rejected.
     /// </summary>
     [Fact]
     public async Task AProofCannotBeRelayedToAnotherNode()

@@ -119,7 +119,8 @@ public sealed class DuplicateConnectionTests
         await next.HelloAsync(TestNode.HandshakeOf(2, 1) with { Process = 1 });
         Assert.Equal(FrameKind.HelloReply, (await next.ReadAsync())!.Value.Header.Kind);
 
-        // The timeout may close the connection before the ping is written.
+        // The old connection receives at most a ping before it is closed. It may receive nothing, because the ping timeout can
+        // expire before the ping is written.
         while (await last.ReadAsync() is { } frame)
             Assert.Equal(FrameKind.Ping, frame.Header.Kind);
         await one.Handler.UntilAsync(_ => one.Handler.Count("connected") == 2);
@@ -127,9 +128,9 @@ public sealed class DuplicateConnectionTests
     }
 
     /// <summary>
-    /// A peer rejects this node because a second process with the same id is connected to it. That process may have won only the
-    /// race to this one peer, just after the peer started, so a node that has already been connected retries once before it
-    /// stops.
+    /// A peer rejects this node because a second process with the same node id is connected to that peer. The second process may
+    /// merely have connected first after the peer restarted. A node that has been connected before must therefore retry once, and
+    /// stop only after a second rejection.
     /// </summary>
     [Fact]
     public async Task APreviouslyConnectedNodeStopsOnlyAfterASecondRejection()

@@ -53,7 +53,8 @@ public sealed class HostileConnectionTests
         }
         catch (SocketException exception) when (exception.SocketErrorCode is SocketError.Shutdown or SocketError.ConnectionReset)
         {
-            // On a busy machine, the timeout can expire before the write. The node must report the same reason.
+            // On a busy machine, the node's handshake timeout can close the connection before the test writes. The node must
+            // still report the timeout as its reason.
         }
 
         await raw.UntilClosedAsync();
@@ -194,7 +195,8 @@ public sealed class HostileConnectionTests
         await one.Handler.UntilAsync("connected");
         byte[] bulk = new byte[64 * 1024];
         int accepted = 0;
-        // The kernel's buffers hold a few MiB. While they fill, the queue may be full only temporarily.
+        // Fill the send queue repeatedly. It keeps draining into the kernel's socket buffers, which hold a few MiB, until those
+        // are full too.
         for (int refusals = 0; refusals < 50; refusals++)
         {
             while (one.Send(two, bulk))

@@ -59,8 +59,8 @@ public sealed class PeerTlsTests : IDisposable
             }
         );
         one.Start(two);
-        // Node 2 must not dial if its certificate is for another host, because that certificate could still be accepted on an
-        // outgoing connection.
+        // Node 2 must not dial node 1 if node 2's certificate is for another host, because node 1 could still accept that
+        // certificate on a connection that node 2 opens.
         if (certificate != "for another host")
             two.Start(one);
         else

@@ -105,7 +105,8 @@ public sealed class TransferTests
         TransferReadResult response = await stream.ReadAsync(CancellationToken.None);
         if (response.Broken is null)
         {
-            // The sender responded just before it stopped, so only the next request can fail.
+            // The sender managed to respond just before it stopped. Send another request, which must report the broken
+            // connection.
             Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(3) }, CancellationToken.None));
             response = await stream.ReadAsync(CancellationToken.None);
         }
@@ -212,7 +213,8 @@ public sealed class TransferTests
             using RawPeer sender = await AcceptTransferAsync(listener);
             await using ITransferStream? stream = (await opening).Stream;
             if (stream is null)
-                // The short idle timeout also covers opening the transfer. Retry if it expired before the transfer was open.
+                // The test's short idle timeout also applies while the transfer is being opened. Retry if it expired before the
+                // transfer was open.
                 continue;
             Assert.Null(await stream.RequestAsync(new[] { PageSource.Page(1) }, CancellationToken.None));
             Assert.NotNull((await stream.ReadAsync(CancellationToken.None)).Broken);
@@ -239,8 +241,8 @@ public sealed class TransferTests
         byte[] request = RequestFrame(TransferLimits.MaxNames, 0, 1, 1);
         using RawPeer raw = await OpenRawTransferAsync(two);
 
-        // The receiver requests more than the socket buffers hold and reads nothing. The node may close the connection before all
-        // requests are written.
+        // The receiver requests more pages than the socket buffers hold and never reads them. The sending node must end the
+        // transfer, and may close the connection before all requests are written.
         Exception? closed = await Record.ExceptionAsync(async () =>
         {
             for (int i = 0; sendsRequests && i < 2_000; i++)

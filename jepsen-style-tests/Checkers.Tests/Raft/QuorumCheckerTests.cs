@@ -74,7 +74,10 @@ public sealed class QuorumCheckerTests
         Assert.True(_checker.MayCommit(Shard, 3, One, ownDurable: 12, index: 12, Joint));
     }
 
-    /// <summary>The joint membership at index 12 and the entry that ends it at 13 are committed in one step.</summary>
+    /// <summary>
+    /// One advance of the commit index covers both the joint membership at index 12 and the entry that ends it at 13. The checker
+    /// must still require majorities of both the old and the new voters for index 12.
+    /// </summary>
     [Fact]
     public void BothHalvesMustAcknowledgeAJointMembershipCommittedAndLeftInOneStep()
     {

@@ -96,7 +96,10 @@ public sealed class TimeCheckerTests
         Fails(() => Look(9_000), "behind the median");
     }
 
-    /// <summary>The limit on clock corrections is cumulative, so many small forward steps cannot be used to exceed it.</summary>
+    /// <summary>
+    /// The checker limits the sum of all corrections to cluster time, so many small forward jumps must be reported just like one
+    /// large jump.
+    /// </summary>
     [Fact]
     public void SmallStepsAddUp()
     {
@@ -124,8 +127,9 @@ public sealed class TimeCheckerTests
     }
 
     /// <summary>
-    /// After a leader's process was paused, the clock with which it timestamps entries may catch up in one jump. The jump may
-    /// come after the first new entry, because a membership change can get its timestamp before the correction.
+    /// After a leader's process was paused, the clock with which it timestamps log entries may catch up in one jump. The checker
+    /// must accept the jump even after the first new entry, because a membership change can get its timestamp before the clock is
+    /// corrected.
     /// </summary>
     [Fact]
     public void APauseMayBeCorrectedInOneStep()

@@ -65,7 +65,9 @@ public sealed class GroundTruth
         return truth;
     }
 
-    /// <summary>Asserts that the replay found no discrepancy for the given property.</summary>
+    /// <summary>
+    /// Asserts that replaying the committed log in the reference model revealed no violation of the given property, such as P6.
+    /// </summary>
     public void RequireSame(string property)
     {
         (string? named, string what) = _differences.Find(difference => difference.Property == property);

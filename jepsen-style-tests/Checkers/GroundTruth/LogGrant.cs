@@ -50,8 +50,8 @@ public sealed class LogGrant
     public bool HadExpired { get; set; }
 
     /// <summary>
-    /// The log index at which the lease first ended. It does not change if the worker still uses the token after the lease has
-    /// expired.
+    /// The log index at which the lease first ended. If the lease expired, this remains the index of the expiry even if the
+    /// worker uses its token afterwards.
     /// </summary>
     public LogIndex EndIndex { get; set; }
 

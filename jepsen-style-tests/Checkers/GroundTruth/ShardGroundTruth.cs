@@ -286,7 +286,8 @@ public sealed class ShardGroundTruth
                     ReportDifference($"{call} received", actual, response);
                 break;
             case OperationEnd.NotApplied when !empty:
-                // A grant to a rejected lease request is not reported here, because DefiniteChecker checks it.
+                // If a rejected lease request was granted jobs anyway, `DefiniteChecker` reports the violation, so it is not
+                // reported here.
                 if (call.Kind == OperationKind.Lease)
                     break;
                 _truth.ReportDifference($"a call was rejected as not applied but is in the log at {index}: {call}", "P1");
@@ -307,8 +308,8 @@ public sealed class ShardGroundTruth
     }
 
     /// <summary>
-    /// Returns whether the command at this index produced the call's response. An idempotent replay over HTTP reports the index
-    /// of the original call, which is earlier.
+    /// Returns whether the command at this log index produced the call's response. A response that was replayed for an
+    /// idempotency key over HTTP reports the original call's index, so an earlier index also matches in that case.
     /// </summary>
     private static bool ProducedResponse(Operation call, LogIndex index) =>
         call.Index == index || (call is { Replayed: true, Request: null } && call.Index < index);

@@ -45,7 +45,9 @@ public sealed class RequestedJob
     /// <summary>Gets whether the job is created directly in the dead state instead of being queued to run.</summary>
     public bool IsDead { get; init; }
 
-    /// <summary>Returns a copy of the request, without the fields from the response.</summary>
+    /// <summary>
+    /// Returns a copy of this job that has only the fields that the client sent, without those filled in from the response.
+    /// </summary>
     public RequestedJob CopyRequest() =>
         new()
         {

@@ -35,8 +35,10 @@ public static class BulkChecker
         }
     }
 
-    /// <summary>Checks that operations process jobs in order and finish within a bounded number of entries.</summary>
-    /// <param name="operations">The operations of one shard.</param>
+    /// <summary>
+    /// Checks that bulk operations process jobs in enqueue order and finish within a bounded number of log entries.
+    /// </summary>
+    /// <param name="operations">The bulk operations of one shard.</param>
     /// <param name="lastIndex">The index of the shard's last entry.</param>
     /// <param name="queueCount">The number of queues that the shard has ever had.</param>
     public static void CheckOrderAndPace(IEnumerable<ModelOperation> operations, long lastIndex, int queueCount)

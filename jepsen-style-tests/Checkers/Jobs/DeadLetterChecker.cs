@@ -9,7 +9,9 @@ namespace RaftQueue.Checkers;
 /// </summary>
 public static class DeadLetterChecker
 {
-    /// <summary>Runs the check and returns the number of jobs that continued in another queue.</summary>
+    /// <summary>
+    /// Runs the check and returns the number of jobs that were moved to another queue, such as a dead letter queue.
+    /// </summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);

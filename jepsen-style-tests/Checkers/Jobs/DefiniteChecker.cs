@@ -26,9 +26,12 @@ public static class DefiniteChecker
             Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayExpire);
     }
 
-    /// <summary>Checks a history against the grants in the log.</summary>
-    /// <param name="log">All grants, whether or not they were reported to a client.</param>
-    /// <param name="mayExpire">Returns whether a fault may have prevented the requesting node from revoking a lease.</param>
+    /// <summary>Checks the clients' history against the leases that the Raft log granted.</summary>
+    /// <param name="log">All granted leases, whether or not they were reported to a client.</param>
+    /// <param name="mayExpire">
+    /// Returns whether a fault may have prevented the requesting node from revoking a lease that never reached its client, so
+    /// that the lease may expire instead.
+    /// </param>
     public static void Check(History history, IEnumerable<LogGrant> log, Func<LogGrant, bool> mayExpire)
     {
         HashSet<(int Shard, ulong Fence)> reported =
@@ -65,8 +68,8 @@ public static class DefiniteChecker
     }
 
     /// <summary>
-    /// Returns whether the grant went to a duplicate of the request in the same log entry. A node resends a request after a
-    /// broken connection, and if both copies land in one entry, the client receives only the first copy's leases.
+    /// Returns whether the leases were granted to a duplicate of the request in the same log entry. A node resends a request
+    /// after a broken connection, and if both copies land in one entry, the client receives only the first copy's leases.
     /// </summary>
     private static bool IsSecondCopyInEntry(LogGrant grant, Operation call) =>
         grant.Index == call.Index && call.Grants.Count > 0 && call.Grants.All(reported => reported.Fence < grant.Fence);

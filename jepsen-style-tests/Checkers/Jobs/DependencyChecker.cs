@@ -57,7 +57,8 @@ public static class DependencyChecker
             return;
         }
 
-        // If the dependency was leased after the dependent job, it cannot have ended before, unless it was retried in between.
+        // Look for a lease of the dependency that was granted after the dependent job's lease. If there is one, the dependency
+        // had not ended when the dependent job started, unless it was retried in between.
         Operation? later = record
             .GrantsByJob[edge.Dependency]
             .Select(pair => pair.Call)
@@ -114,8 +115,8 @@ public static class DependencyChecker
         );
         if (job.State == JobState.Blocked)
         {
-            // A blocked job needs an unfinished dependency. It may wait for a dead or cancelled one only if the blocked job
-            // itself was retried.
+            // A job may be blocked only if one of its dependencies is unfinished. The exception is a job that was itself retried,
+            // which may also wait for a dead or cancelled dependency.
             bool hasReason = dependencies.Exists(one =>
                 one.State is { IsFinished: false }
                 || (

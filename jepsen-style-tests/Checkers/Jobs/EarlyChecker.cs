@@ -177,8 +177,8 @@ public static class EarlyChecker
     }
 
     /// <summary>
-    /// Returns the job's first grant after the call, or null if there is none or if something in between may have changed the due
-    /// time that the call set.
+    /// Returns the first lease of the job that was granted after <c>call</c> set its due time. Returns null if there is none, or
+    /// if something may have changed that due time before the lease.
     /// </summary>
     private static (Operation Call, Grant Grant)? Next(
         RunRecord record,
@@ -221,8 +221,9 @@ public static class EarlyChecker
         call.Kind == OperationKind.Nack ? 0 : lease.PullAheadMs;
 
     /// <summary>
-    /// Returns whether, between the call and the grant, the log granted the job to a lease request that got no response and may
-    /// have used <c>pullAheadMs</c>. If so, the end of that lease determines the next due time instead of the call.
+    /// Returns whether the log shows another lease of the job between <c>call</c> and <c>grant</c>, by a request that got no
+    /// response and may have asked for jobs before they were due (<c>pullAheadMs</c>). If so, the job's next due time depends on
+    /// how that lease ended, not on <c>call</c>.
     /// </summary>
     private static bool WasGrantedBetween(RunRecord record, JobId job, Operation call, Grant grant) =>
         record

@@ -79,8 +79,9 @@ public static class IdempotencyChecker
                 first = call;
             if (first is null || fresh || mayReplayOpen)
                 continue;
-            // Do not compare with the first call if its idempotency key has expired. A node may have resent the original request
-            // after that, which stores a new outcome for this call to replay.
+            // Do not compare this call's response with that of the first call with the same idempotency key if the key has
+            // expired. A node may have resent the first request after the expiry, which stores a new outcome, and this call may
+            // have received that one.
             if (HasKeyExpired(record, shard, first, call))
                 continue;
             Require.That(first.KeyBody == call.KeyBody, $"P9: {call} replays {first}, which had another body");
@@ -117,8 +118,9 @@ public static class IdempotencyChecker
     }
 
     /// <summary>
-    /// Returns whether the key had expired by the time of <paramref name="call"/>, either because its window had passed (by log
-    /// timestamps if known, otherwise by the harness clock) or because its leases had ended.
+    /// Returns whether the idempotency key had expired by the time of <paramref name="call"/>. A lease request's key expires when
+    /// all of its leases have ended. Any other key expires after its retention window, measured by log timestamps if they are
+    /// known and otherwise by the test harness's clock.
     /// </summary>
     private static bool HasKeyExpired(RunRecord record, ShardId shard, Operation first, Operation call)
     {

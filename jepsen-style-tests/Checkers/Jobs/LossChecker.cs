@@ -19,8 +19,8 @@ public static class LossChecker
                 operation
                     .Jobs.Select(job => (job.Payload, operation))
                     .Concat(operation.NewPayload is { } payload ? [(payload, operation)] : [])
-                    // A schedule's payload counts as requested, because a moved job keeps the payload but no longer names its
-                    // schedule.
+                    // Also accept the payload that recurring schedules use. A scheduled job that was moved to another queue keeps
+                    // that payload but no longer names its schedule, so it looks like a job that a client enqueued.
                     .Concat(operation.EveryMs is null ? [] : [(Operation.ScheduledPayload, operation)])
                     .Concat(operation.FollowUps.Select(followUp => (followUp.PayloadText, operation)))
             )

@@ -13,7 +13,7 @@ namespace RaftQueue.Checkers;
 /// </remarks>
 public static class ScheduleChecker
 {
-    /// <summary>Checks the run and returns the number of occurrences checked.</summary>
+    /// <summary>Checks the run and returns the number of schedule occurrences (fire times) that were checked.</summary>
     public static int Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
@@ -101,7 +101,10 @@ public static class ScheduleChecker
 
     private static bool EndsPause(Operation call) => call.Kind is OperationKind.ResumeSchedule or OperationKind.DeleteSchedule;
 
-    /// <summary>Returns whether the schedule was paused at any point between a time and an entry.</summary>
+    /// <summary>
+    /// Returns whether the schedule was paused at any point between the time <c>fromMs</c> and the log entry at index
+    /// <c>until</c>.
+    /// </summary>
     private static bool WasPaused(IReadOnlyList<Operation> calls, long fromMs, LogIndex until, Func<LogIndex, long> stampOf) =>
         calls.Any(pause =>
             pause.Kind == OperationKind.PauseSchedule

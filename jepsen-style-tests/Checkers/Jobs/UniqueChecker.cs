@@ -84,7 +84,8 @@ public static class UniqueChecker
             asked.Until == UniqueUntil.Window
                 ? After(record, call, asked.WindowMs)
                 : EndOfHold(record, call, asked, openLease, defaultAgeMs);
-        // a dependency may cause the job to die at any time
+        // A job that is imported as dead, or that a failing dependency can kill at any time, cannot be assumed to hold its unique
+        // key after the enqueue, unless the key is held for a fixed window.
         if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window)
             to = call.InvokedNs;
         foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key()))
@@ -129,7 +130,8 @@ public static class UniqueChecker
         )
             to = Math.Min(to, cancel.InvokedNs);
 
-        // A job that is not leased may expire. A leased job may die when its last attempt ends.
+        // The job is only certain to hold its unique key until the earliest time at which it could have ended: it may expire
+        // while it is not leased, or die when its last attempt ends.
         if ((asked.ExpireAfterMs ?? defaultAgeMs) is { } age)
             to = Math.Min(to, After(record, call, age));
         foreach ((Operation lease, Grant grant) in record.GrantsByJob[job])
@@ -137,8 +139,9 @@ public static class UniqueChecker
             to = Math.Min(to, asked.Until == UniqueUntil.Leased ? lease.InvokedNs : After(record, lease, grant.LeaseMs));
         }
 
-        // Account for grants that no client received: a duplicate of a request may also have been granted and then released. If
-        // the log is known, it shows all such grants, so other unanswered lease requests can be ruled out.
+        // The job may also have had leases that no client received, for example one granted to a duplicate request and then
+        // released. If the log is available, it lists all such leases. Otherwise, assume that any unanswered lease request may
+        // have leased the job.
         bool mayBeLeased = record.Truth is null;
         foreach (LogGrant grant in record.Truth?.GrantsByJob[job] ?? [])
         {

@@ -44,7 +44,9 @@ public sealed record JobDetails
 
     public string Limits { get; init; } = "";
 
-    /// <summary>The first limit that prevents the job from starting.</summary>
+    /// <summary>
+    /// The name of the first rate or concurrency limit that prevents the job from starting, or null if there is none.
+    /// </summary>
     public string? HeldBackBy { get; init; }
 
     /// <summary>The job's dependencies, in the order given.</summary>

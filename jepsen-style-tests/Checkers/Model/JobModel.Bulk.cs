@@ -25,7 +25,7 @@ public sealed partial class JobModel
         return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 
-    /// <summary>Returns whether the operation would select the job if the job were in the given state.</summary>
+    /// <summary>Returns whether the bulk operation would select the job if the job were in the given state.</summary>
     private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
         job.Sequence <= operation.Through
         && (operation.Queue ?? job.Queue) == job.Queue

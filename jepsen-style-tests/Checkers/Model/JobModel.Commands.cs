@@ -434,8 +434,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// The idempotency key that a full key table evicts next: the oldest one, provided that it is more than five minutes old.
-    /// Otherwise null.
+    /// The idempotency key that is evicted next if the key table is full: the oldest key, or null if none is more than five
+    /// minutes old.
     /// </summary>
     private Int128? OldestKey
     {

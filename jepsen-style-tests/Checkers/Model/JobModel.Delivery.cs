@@ -13,7 +13,8 @@ public sealed partial class JobModel
     public bool IsDeliveryPaused => Now < _deliveryPause.UntilMs;
 
     /// <summary>
-    /// Starts, extends or, with a duration of 0, ends a pause, unless the pause of another backup is in effect.
+    /// Starts, extends or, with a duration of 0, ends a backup's pause of the messages between shards. The call is rejected if
+    /// another backup's pause is in effect.
     /// </summary>
     public string PauseDelivery(ulong holder, long durationMs)
     {

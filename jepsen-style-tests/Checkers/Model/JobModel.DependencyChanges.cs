@@ -7,8 +7,9 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     /// <summary>
-    /// Marks a <c>NotifyDependents</c> timer as one that does not notify a dependent job. Instead, it ends the period for which a
-    /// dependency's outcome is retained for dependents that have yet to be enqueued.
+    /// The timer value that gives a <c>NotifyDependents</c> timer a different purpose. A job's outcome is retained for a while
+    /// for dependent jobs that have yet to be enqueued, and a timer with this value ends that period instead of notifying a
+    /// dependent.
     /// </summary>
     private const int HoldEnds = 1;
 

@@ -18,7 +18,7 @@ public sealed partial class JobModel
 
     public List<ModelMessage> Sent { get; } = [];
 
-    /// <summary>The keys of the messages received from other shards, with their arrival times.</summary>
+    /// <summary>The idempotency keys of the messages received from other shards, with their arrival times.</summary>
     public List<(Int128 Key, long At)> Received { get; } = [];
 
     /// <summary>Enqueues the follow-up jobs that another shard has sent to this one.</summary>
@@ -37,7 +37,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns the result code and position of the first follow-up that must be rejected, or null if there is none.
+    /// Checks the follow-up jobs that are to be enqueued when a job finishes. Returns the result code and list position of the
+    /// first one that must be rejected, or null if all are accepted.
     /// </summary>
     private string? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
     {
@@ -65,8 +66,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Retains the outcomes of the jobs that the follow-ups depend on. Those jobs must count as having dependents before the
-    /// leased job ends, which happens before its follow-ups are enqueued.
+    /// Retains the outcomes of the jobs that the follow-up jobs depend on. This must happen before the leased job ends: its
+    /// follow-ups are enqueued only afterwards, but their dependencies must already count as having dependents.
     /// </summary>
     private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
     {

@@ -75,7 +75,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Releases the group slot of a job that has finished or will start over later, so that the next job of the group may start.
+    /// Stops counting a job against its group's concurrency limit, because the job has finished or will start over later, so that
+    /// the next job of the group may start.
     /// </summary>
     private void LeaveGroup(ModelJob job)
     {
@@ -87,7 +88,10 @@ public sealed partial class JobModel
         AdmitFromGroup(job.Queue, GroupNumber(job.Group!));
     }
 
-    /// <summary>Admits the next waiting job of a group. Returns false if there is none or the group has no free slot.</summary>
+    /// <summary>
+    /// Gives a group's next waiting job one of the group's concurrency slots, which makes the job ready. Returns false if no job
+    /// is waiting or the group has no free slot.
+    /// </summary>
     private bool AdmitFromGroup(ModelQueue queue, long number)
     {
         if (FirstWaiting(queue, number) is not { } next || !HasFreeSlot(queue, next.Group!))

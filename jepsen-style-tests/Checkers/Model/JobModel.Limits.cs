@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Queue settings that prevent ready jobs from being leased.</summary>
+/// <summary>Models the queue settings that prevent ready jobs from being leased.</summary>
 public sealed partial class JobModel
 {
     /// <summary>

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Purges, redrives and retries of single jobs.</summary>
+/// <summary>The part of the model that handles queue purges, redrives of dead jobs, and manual retries of single jobs.</summary>
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelOperation> _operations = [];
@@ -112,16 +112,16 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Ends a log entry by advancing the running purges, redrives and bulk changes as the real store did: each step in
-    /// <see cref="ApplyOutput.OperationSteps"/> processes one job or completes an operation.
+    /// Finishes applying a log entry to the model by advancing the running purges, redrives and bulk changes exactly as far as
+    /// the real store did. Each step in <see cref="ApplyOutput.OperationSteps"/> processes one job or completes an operation.
     /// </summary>
     public void End(IEnumerable<(ulong Operation, ulong Sequence)> steps)
     {
         ArgumentNullException.ThrowIfNull(steps);
         foreach ((ulong number, ulong sequence) in steps)
         {
-            // The model ignores an invalid step, such as one for a job that it did not select. The resulting mismatch with the
-            // real store is reported later.
+            // Ignore an invalid step of a bulk operation, such as one for a job that the model did not select for that operation.
+            // The resulting mismatch between the model and the real store is reported later.
             if (Operation(number) is not { DoneAt: null } operation)
                 continue;
             if (sequence == 0)
@@ -151,8 +151,8 @@ public sealed partial class JobModel
         && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);
 
     /// <summary>
-    /// Ends an operation. Selected jobs that the real store failed to process are processed now, so that the omission is detected
-    /// as a mismatch between the store and the model.
+    /// Ends a bulk operation. Any selected jobs that the real store failed to process are processed in the model now, so that the
+    /// omission is detected as a mismatch between the two.
     /// </summary>
     private void EndOperation(ModelOperation operation)
     {

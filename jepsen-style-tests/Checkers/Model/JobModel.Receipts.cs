@@ -13,14 +13,20 @@ public sealed partial class JobModel
     /// <summary>Whether any message from another shard has taken effect.</summary>
     public bool HasReceipts => _receipts.Count > 0;
 
-    /// <summary>Returns the result of a repeated message, or null if the message has not taken effect before.</summary>
+    /// <summary>
+    /// If a message from another shard with this idempotency key has already taken effect, returns its recorded result. Otherwise
+    /// returns null.
+    /// </summary>
     public string? ReplayMessage(Int128 key)
     {
         Last = new ModelEffect { Replayed = _receipts.TryGetValue(key, out string? replay) };
         return replay;
     }
 
-    /// <summary>Records and returns the result of a new message. The model, unlike the store, never evicts a receipt.</summary>
+    /// <summary>
+    /// Returns the result of a message from another shard, and stores it if the message succeeded, so that a repeat gets the same
+    /// result. Unlike the real store, the model keeps these results forever.
+    /// </summary>
     public string KeepReceipt(Int128 key, string result)
     {
         ArgumentNullException.ThrowIfNull(result);

@@ -67,8 +67,8 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Registers the job with each of its limits until the given time, so that permits can be reserved for it and younger jobs
-    /// cannot starve it. A rate permit is reserved only once the job could get all its concurrency permits and the permits of all
-    /// rates with a longer period.
+    /// cannot starve it. Permits are reserved in order: a rate limit's permit is reserved only once the job could get permits
+    /// from all its concurrency limits and from all its rate limits with a longer period.
     /// </summary>
     private void Claim(ModelJob job, long untilMs)
     {
@@ -96,7 +96,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Called when the queue's settings change, so that each leased job holds a permit of each limit that the queue now names.
+    /// Called when the queue's settings change. Updates the queue's leased jobs so that each holds a permit from every rate or
+    /// concurrency limit that now applies to it.
     /// </summary>
     private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
     {

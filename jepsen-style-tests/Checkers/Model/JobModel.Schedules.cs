@@ -98,9 +98,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Sets the timer for the schedule's next occurrence, but only once the occurrence after it is known. The policy that runs
-    /// only one of several missed occurrences needs both, because it skips a missed occurrence if the following one was missed
-    /// too.
+    /// Sets the timer for the schedule's next occurrence, but only once the occurrence after it is known. Both times are needed
+    /// if the schedule runs only the latest of several missed occurrences, because an occurrence is then skipped if the following
+    /// one was missed too.
     /// </summary>
     private void UpdateTimer(ModelSchedule schedule)
     {

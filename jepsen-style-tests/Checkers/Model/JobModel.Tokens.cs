@@ -229,7 +229,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Permanently invalidates the token of an expired lease, because the job now represents different work or starts over.
+    /// Permanently invalidates the token of the job's expired lease, which a late worker could otherwise still use. Called when
+    /// the job now represents different work or starts over.
     /// </summary>
     private static void InvalidateExpiredToken(ModelJob job)
     {

@@ -154,8 +154,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     }
 
     /// <summary>
-    /// Fires the timers that are due, up to the entry's remaining limit. Called after each command, which may have made more
-    /// timers due.
+    /// Fires the timers that are due, until the limit on timers per log entry is reached. Called after each command, which may
+    /// have made more timers due.
     /// </summary>
     public void FireDueTimers()
     {
@@ -345,8 +345,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         WaitUntil(job, Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Attempt)), retry: true);
 
     /// <summary>
-    /// Makes a released job ready. Released jobs are ordered among themselves and precede the jobs that became ready by being
-    /// due.
+    /// Makes a job ready again after its lease was released. Such jobs are ordered by due time and sequence number, ahead of the
+    /// other ready jobs of the same priority.
     /// </summary>
     private void Requeue(ModelJob job)
     {
@@ -573,7 +573,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     )
     {
         /// <summary>
-        /// For a lease request: the number of its leases that are still active. The key expires when this reaches 0.
+        /// If the idempotency key belongs to a lease request, the number of leases granted to that request that are still active.
+        /// The key expires when this reaches 0.
         /// </summary>
         public int ActiveLeaseCount { get; set; }
     }

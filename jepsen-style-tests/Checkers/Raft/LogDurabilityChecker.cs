@@ -21,8 +21,8 @@ public sealed class LogDurabilityChecker
     }
 
     /// <summary>
-    /// Checks that a node that restarts with a log ending at <paramref name="lastIndex"/> may vote only if it has lost none of
-    /// the entries that it had stored.
+    /// Checks that a restarted node is not allowed to vote if it has lost entries that it had stored.
+    /// <paramref name="lastIndex"/> is where its log ends now.
     /// </summary>
     public void OnStart(ShardId shard, Incarnation incarnation, NodeId node, long lastIndex, bool mayVote)
     {

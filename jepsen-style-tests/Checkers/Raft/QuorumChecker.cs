@@ -90,8 +90,8 @@ public sealed class QuorumChecker
     }
 
     /// <summary>
-    /// Returns whether a leader whose own log is durable through <paramref name="ownDurable"/> may commit through
-    /// <paramref name="index"/>.
+    /// Returns whether a quorum has durably stored the log through <paramref name="index"/>, so that the leader may commit it.
+    /// The leader's own log is durable through <paramref name="ownDurable"/>.
     /// </summary>
     public bool MayCommit(ShardId shard, long term, NodeId leader, long ownDurable, long index, JointQuorum members) =>
         members.HasQuorum(

@@ -115,8 +115,8 @@ public sealed class TimeChecker
         if (isCorrected)
         {
             max = Math.Min(max, Max(stampMs));
-            // A timestamp that equals the previous one does not raise the lower bound, because the leader repeats the last
-            // timestamp while a correction has put its clock behind it.
+            // Only a timestamp that has advanced raises the lower bound. If a clock correction sets the leader's clock back, the
+            // leader repeats its last timestamp until the clock catches up.
             if (stampMs > clock.StampMs)
                 min = Math.Max(min, Min(stampMs));
         }
@@ -140,8 +140,8 @@ public sealed class TimeChecker
         long fastest = Fastest(ownMicroseconds - clock.At);
         if (!MayStep(timeMs, clock.Min + slowest, clock.Max + fastest, agreedMs))
             return;
-        // Shift the bounds recorded for the last entry as if cluster time had already jumped then, so that the next timestamp is
-        // checked relative to the new time.
+        // Cluster time has made a permitted forward jump. Shift the bounds that were recorded for the last log entry by that
+        // jump, so that the next entry's timestamp is checked against the new time.
         _termClocks[shard] = clock with { Min = Min(timeMs) - slowest, Max = Max(timeMs) - fastest };
     }
 
@@ -199,7 +199,10 @@ public sealed class TimeChecker
     private static bool MayStep(long timeMs, long min, long max, Func<long> agreedMs) =>
         timeMs * Millisecond > max && (timeMs - StepMs) * Millisecond > min && timeMs <= agreedMs();
 
-    /// <summary>Returns the minimum advance of cluster time during the elapsed time.</summary>
+    /// <summary>
+    /// Returns the least that cluster time may advance during <c>elapsed</c>, given that clock corrections may slow it by up to
+    /// <c>SlewPercent</c>.
+    /// </summary>
     private static long Slowest(long elapsed) => elapsed * (100 - SlewPercent) / 100;
 
     /// <summary>

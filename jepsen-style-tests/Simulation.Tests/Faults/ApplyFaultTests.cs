@@ -33,7 +33,8 @@ public sealed class ApplyFaultTests
         var watch = new LeaderWatch(cluster);
         cluster.AfterStep = () => watch.Observe(hung, hung.Node!, cluster.Clock.MonotonicMicroseconds);
         Hang(cluster, hung, 3_000);
-        // Simulate a server that does not monitor its apply loop.
+        // Keep resetting the time since which the apply loop has been busy, so that the leader never notices the stall. The
+        // checker must report that it still leads.
         NodeShared shared = hung.Node!.Parts.Shared;
         var violated = Assert.Throws<PropertyViolatedException>(() =>
             cluster.RunUntil(
@@ -76,8 +77,8 @@ public sealed class ApplyFaultTests
     }
 
     /// <summary>
-    /// One follower's apply loop hangs, and the other follower does not respond. That follower may be healthy and cut off only
-    /// from the leader, in which case it can win an election, so the stalled leader must step down.
+    /// The apply loops of the leader and one follower hang, and the other follower is unreachable. The unreachable follower may
+    /// be healthy and able to win an election, so the leader must eventually step down.
     /// </summary>
     [Fact]
     public void IfTheOthersHangOrAreSilentTheLeaderEventuallyStepsDown()

@@ -48,7 +48,8 @@ public sealed class CorruptionBudgetTests
         cluster.Crash(follower, CrashMode.ProcessDeath);
         Assert.NotNull(budget.Refuses(other));
 
-        // The isolated follower lacks a committed entry, so no other node may be corrupted until it catches up.
+        // Next, a follower is isolated and misses a committed entry. Until it catches up, the simulator must refuse to corrupt
+        // another node's disk.
         cluster.Start(follower);
         cluster.AwaitSameState();
         cluster.Network.Isolate(follower.Id);

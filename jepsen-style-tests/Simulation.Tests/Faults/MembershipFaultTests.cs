@@ -77,7 +77,8 @@ public sealed class MembershipFaultTests
     }
 
     /// <summary>
-    /// A node was down while another was added back and became leader, so its own membership does not include the leader.
+    /// A node was down while another node was added back to the cluster and became leader. The first node must still catch up,
+    /// although the membership that it knows does not include the leader.
     /// </summary>
     [Fact]
     public void ANodeWhoseMembershipLacksTheLeaderStillCatchesUp()

@@ -82,8 +82,8 @@ public sealed class ClusterWatchTests
     }
 
     /// <summary>
-    /// Two of three clocks are briefly correct, and cluster time jumps forward to match them. The jump is legitimate even though
-    /// the leader's clock is wrong again when the next entry is timestamped.
+    /// Two of three clocks are briefly correct, and cluster time jumps forward to match them. The checker must accept the jump,
+    /// even though the leader's clock is wrong again when the next entry is timestamped.
     /// </summary>
     [Fact]
     public void AStepOfClusterTimeIsCheckedAgainstTheClocksAtThatTime()

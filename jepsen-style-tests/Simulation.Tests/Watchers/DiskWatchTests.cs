@@ -65,7 +65,7 @@ public sealed class DiskWatchTests : IDisposable
             () => _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None),
             $"the medium has no intact copy in {Path}"
         );
-        // Copies that were corrupted on purpose are not checked.
+        // The check skips a copy of the hard state that the simulator corrupted on purpose, so this call must not fail.
         One.Disk.FlipBit(Path, 30, 1);
         _watch.OnMessageSent(One.Id, new Incarnation(8), Shard, term, NodeId.None);
     }

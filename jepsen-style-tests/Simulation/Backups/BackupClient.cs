@@ -142,8 +142,8 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
     }
 
     /// <summary>
-    /// Considers a completed backup for the restore check. Reservoir sampling makes every completed backup equally likely to be
-    /// chosen.
+    /// Randomly determines whether this completed backup becomes the one that the run later restores and checks. Reservoir
+    /// sampling makes every completed backup equally likely to be chosen.
     /// </summary>
     private void Keep(Request request)
     {

@@ -23,6 +23,7 @@ internal sealed class RestoredCluster : IDisposable
     private readonly SimulatedCluster _cluster;
     private readonly Workload _workload;
 
+    /// <summary>Restores the backup onto a single node and starts it.</summary>
     /// <param name="backup">The content of the backup file.</param>
     /// <param name="workload">The workload of the original cluster.</param>
     /// <param name="originalEndMs">When the original run ended, Unix ms.</param>

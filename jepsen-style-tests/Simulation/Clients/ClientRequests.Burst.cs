@@ -62,8 +62,8 @@ internal sealed partial class ClientRequests
     }
 
     /// <summary>
-    /// Requests leases on jobs of the burst (a large set of jobs that all become due together). The leases are timed to expire at
-    /// the same moment as the burst's unleased jobs.
+    /// Requests leases on jobs of the burst, a large set of jobs that all become due together and have the same time to live. The
+    /// leases are timed to expire at the moment when the burst's unleased jobs do.
     /// </summary>
     private ClientCall BurstLease(Burst burst, int maxJobs, long waitMs)
     {
@@ -116,7 +116,10 @@ internal sealed partial class ClientRequests
         $"b{(_random.NextBelow(Burst.Batches) * Workload.MaxClients) + workload.Clients + 1}."
         + $"{2 * _random.NextBelow(burst.Jobs / 2)}";
 
-    /// <summary>Converts a time relative to the burst's first batch to milliseconds from now.</summary>
+    /// <summary>
+    /// Returns the milliseconds from now until <c>ms</c> after the start of the burst, a series of batches that enqueue many jobs
+    /// with identical timing.
+    /// </summary>
     private long UntilMs(long ms) =>
         ((shared.BurstSince(cluster.Clock.MonotonicMicroseconds) - cluster.Clock.MonotonicMicroseconds) / 1_000) + ms;
 }

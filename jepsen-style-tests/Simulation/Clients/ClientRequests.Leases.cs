@@ -6,7 +6,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Calls on one or more leases. Each token has its own arguments, and the call as a whole may have an idempotency key.
+/// Generates the calls that use leases: ack, nack, extend, release and reschedule. A call carries one or more lease tokens, each
+/// with its own arguments, and may have one idempotency key.
 /// </summary>
 internal sealed partial class ClientRequests
 {

@@ -103,8 +103,8 @@ internal sealed partial class ClientRequests
     }
 
     /// <summary>
-    /// Sends an enqueue that waits for capacity if the queue allows it, as enqueues over HTTP do. A header identifies it in the
-    /// log, because its node may send it several times.
+    /// Sends an enqueue that waits for capacity if the queue is full and allows waiting, as enqueues over HTTP do. A job header
+    /// identifies the enqueue in the log, because the node that received it may submit it several times.
     /// </summary>
     private ClientCall EnqueueWaitingForCapacity(int count, string queue)
     {

@@ -155,7 +155,9 @@ internal sealed partial class ClientRequests(
         };
     }
 
-    /// <summary>Makes a job expire and be removed within a second unless it is leased.</summary>
+    /// <summary>
+    /// Returns a copy of the job that expires within a second unless it is leased, and is removed as soon as it finishes.
+    /// </summary>
     private PlainJob Transient(PlainJob job) =>
         job with
         {
@@ -168,8 +170,8 @@ internal sealed partial class ClientRequests(
         };
 
     /// <summary>
-    /// Generates a retry policy. The built-in policy (5 s, doubling) is used only for jobs with few attempts, because a run has
-    /// no time for more.
+    /// Generates a random retry policy, or null for the built-in one (5 s, doubling). The built-in policy is used only for jobs
+    /// with few attempts, because a simulation run is too short for more such retries.
     /// </summary>
     private RetryPolicy? Retry(int? maxAttempts) =>
         maxAttempts <= 3 && OneIn(2)
@@ -230,7 +232,8 @@ internal sealed partial class ClientRequests(
     }
 
     /// <summary>
-    /// Sends a different request of the same kind with the key of an earlier call. Returns null if no such request can be built.
+    /// Sends a request that reuses an earlier call's idempotency key with a different body. Returns null if no such request can
+    /// be built for that kind of call.
     /// </summary>
     private ClientCall? OtherBody(Operation call)
     {
@@ -318,8 +321,8 @@ internal sealed partial class ClientRequests(
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.LeaseAsync(segments, operation.WaitMs, disconnect.Token).AsTask();
-        // Record the request number only for a single-shard request. A request that spans shards sends further commands later, so
-        // its commands are found in the log by the worker name.
+        // Record the request number, which identifies the command in the log, only for a single-shard request. A request that
+        // spans shards sends further commands later, so its commands are identified by the worker name instead.
         if (segments.Count == 1)
             RecordRequestNumber(operation, node, before);
         return new ClientCall(operation, node, disconnect) { Command = asked };
@@ -343,8 +346,8 @@ internal sealed partial class ClientRequests(
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, disconnect.Token).AsTask();
-        // If the call completed synchronously, it was rejected. Record whether the node is really out of capacity now, before its
-        // in-flight requests change.
+        // A call that completed synchronously was rejected. Record immediately whether the node really is out of capacity, before
+        // its in-flight requests change, so that a checker can verify that the rejection was justified.
         if (asked.IsCompleted)
             operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
         RecordRequestNumber(operation, node, before);

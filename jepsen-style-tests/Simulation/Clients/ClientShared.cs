@@ -116,13 +116,14 @@ internal sealed class ClientShared
         _burstJobs.Count == 0 ? null : _burstJobs[(int)random.NextBelow(_burstJobs.Count)];
 
     /// <summary>
-    /// Returns the time in microseconds at which the burst's first batch was sent. The first call sets it to the current time.
+    /// Returns the start time, in microseconds, of the burst (a series of batches that enqueue many jobs with identical timing).
+    /// The first call sets it to the current time.
     /// </summary>
     public long BurstSince(long nowMicroseconds) => _burstSince ??= nowMicroseconds;
 
     /// <summary>
-    /// Returns the earliest time at which a step may run, in microseconds. Only the steps of a burst have to wait; for all others
-    /// the result is 0.
+    /// Returns the earliest time at which a client step may run, in microseconds, or 0 if it need not wait. Only steps that act
+    /// on a burst (many jobs with identical timing) have to wait.
     /// </summary>
     public long NotBefore(ClientStep step, Burst? burst) =>
         _burstSince is { } since && burst?.NotBefore(step.Kind, step.Client) is { } after ? since + after : 0;
@@ -165,7 +166,8 @@ internal sealed class ClientShared
     }
 
     /// <summary>
-    /// Returns a random job, often a recently seen one so that reads overlap with writes, with its version if a read returned it.
+    /// Returns a random job, and its version if a read has reported one. Recently seen jobs are preferred, so that reads overlap
+    /// with writes.
     /// </summary>
     public (JobId Job, long? Version)? AnyJob(SplitMix64 random)
     {
@@ -195,8 +197,8 @@ internal sealed class ClientShared
         : AnyJob(random);
 
     /// <summary>
-    /// Returns a call with an idempotency key to repeat: one whose response was lost, a recent one that may still be in flight,
-    /// or any one, whose key may have expired.
+    /// Picks an earlier call with an idempotency key for a client to repeat. It may be a call whose response was lost, a recent
+    /// call that may still be in flight, or an arbitrary call whose key may have expired.
     /// </summary>
     public Prepared? AnyKeyed(SplitMix64 random)
     {

@@ -9,8 +9,8 @@ namespace RaftQueue.Simulation;
 internal static class FinishingCapacity
 {
     /// <summary>
-    /// Returns whether the node has to reject another call of this size that finishes work. The usage is recomputed from the
-    /// requests in flight instead of trusting the node's counters.
+    /// Returns whether the node is too busy to accept another call that finishes work, such as an ack, with a body of this size.
+    /// The usage is recomputed from the requests in flight instead of trusting the node's counters.
     /// </summary>
     public static bool IsExhausted(Node node, int bodyBytes)
     {

@@ -26,8 +26,8 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
             for (int i = capacity + 2 + (int)random.NextBelow(5); i > 0; i--)
                 Enqueue(queue);
             int admitted = RecordCompleted();
-            // If no enqueue is waiting, the queue need not be full, because enqueues may have been rejected by low node limits or
-            // a full state.
+            // Enqueues may wait only if the queue is full. If none is waiting, the queue need not be full, because enqueues may
+            // have been rejected by a node's request limits or the shard's size limit.
             Require.That(
                 _waiting.Count == 0 || admitted == capacity,
                 $"P11: {_waiting.Count} enqueues are waiting while {queue} holds {admitted} jobs and has a limit of {capacity}"
@@ -53,8 +53,8 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
     {
         if (end.LeaseAndAck(queue, maxJobs: 1).Grants.Count == 0)
         {
-            // The lease may have been rejected because requests of disconnected clients still use up the node's low limits. Wait,
-            // and let the caller retry.
+            // No job was leased, possibly because requests of disconnected clients still count against the node's low request
+            // limits. Wait, and let the caller retry.
             cluster.RunFor(100);
             RecordCompleted();
             return;
@@ -70,8 +70,8 @@ internal sealed class FullQueue(SimulatedCluster cluster, SeedEnd end, History h
         Require.That(admitted <= 1, $"P11: {queue} had capacity for one job but admitted {admitted}");
     }
 
-    /// <summary>Records the requests that have completed.</summary>
-    /// <returns>The number that were admitted.</returns>
+    /// <summary>Records the waiting enqueues that have completed in the history.</summary>
+    /// <returns>The number of them that the queue accepted.</returns>
     private int RecordCompleted()
     {
         int admitted = 0;

@@ -11,7 +11,9 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class IdleWorkers(SimulatedCluster cluster, SeedEnd end, History history, RunTally tally, SplitMix64 random)
 {
-    /// <summary>The wait time of a request, long enough that a promptly served request never reaches it.</summary>
+    /// <summary>
+    /// How long a lease request waits for a job. It is long enough that a promptly served request never times out.
+    /// </summary>
     private const long WaitMs = 1_000;
     private const long SoonMs = 300;
 

@@ -10,7 +10,9 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, History history, RecoveryTimes times, RunTally tally)
 {
-    /// <summary>The wait time of a request, long enough that a prompt response cannot be confused with a timeout.</summary>
+    /// <summary>
+    /// How long a request may wait on the server. It is long enough that a prompt response cannot be confused with a timeout.
+    /// </summary>
     private const long WaitMs = 5_000;
 
     /// <summary>
@@ -51,8 +53,8 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
         Task<CommandOutcome> enqueuing = SeedEnd.Send(history, enqueue, other.Node!, body);
         AwaitPromptly(enqueuing, "a new job");
         Record(enqueue, enqueuing);
-        // Require a prompt lease only if the request is waiting and the job was accepted. A node with low limits or a full state
-        // may have rejected either call.
+        // Require a prompt lease only if the lease request is waiting and the job was accepted. Either call may have been
+        // rejected because of the node's request limits or the shard's size limit.
         if (waits && enqueue.IsOk)
             AwaitPromptly(leasing, "a waiting lease request");
         else
@@ -80,7 +82,8 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
     }
 
     /// <summary>
-    /// Breaks the connection while the call is in flight to the leader. Returns false if the call was made on the leader itself.
+    /// Breaks the connection between the node and the leader while the node is forwarding the call. Returns false if the call was
+    /// made on the leader itself.
     /// </summary>
     private bool BreakInFlight(Operation call, SimulatedNode node)
     {

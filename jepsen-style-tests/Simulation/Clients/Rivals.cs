@@ -13,8 +13,8 @@ namespace RaftQueue.Simulation;
 internal sealed class Rivals(SimulatedCluster cluster)
 {
     /// <summary>
-    /// How long a stalled leader may stay while a voter is unreachable (ten election timeouts). That voter might be able to lead,
-    /// so the leader must then step down to let it try.
+    /// How long a stalled leader may keep its leadership while a voter is unreachable (ten election timeouts). That voter might
+    /// be able to lead, so after this time the leader must step down to let it try.
     /// </summary>
     private const long SilenceMicroseconds = 10 * 300_000;
 
@@ -30,7 +30,9 @@ internal sealed class Rivals(SimulatedCluster cluster)
     /// </summary>
     private const long StoredMicroseconds = 100_000;
 
-    /// <summary>The extra time that a stalled leader gets to step down if the network loses or delays messages.</summary>
+    /// <summary>
+    /// The extra time that the simulator allows a stalled leader for stepping down if the network loses or delays messages.
+    /// </summary>
     private const long BadNetworkMicroseconds = 2_000_000;
 
     private readonly Dictionary<(NodeId Leader, ShardId), long> _noneUntil = [];

@@ -37,7 +37,7 @@ internal enum StepKind
     /// </summary>
     BurstEnqueue,
 
-    /// <summary>Sends a lease request that waits for the burst's jobs.</summary>
+    /// <summary>Sends a lease request that waits for the jobs of a <c>Burst</c> (many jobs with identical timing).</summary>
     BurstWait,
 
     /// <summary>Makes calls on the jobs of a <c>Burst</c> (many jobs with identical timing) just as they become due.</summary>

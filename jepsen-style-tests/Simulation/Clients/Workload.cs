@@ -22,12 +22,12 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     private const long BurstOneIn = 12;
 
     /// <summary>
-    /// One run in this many has purges, redrives, manual retries and bulk changes. They are limited to some runs because they
-    /// remove jobs that the other calls need.
+    /// One simulation run in this many includes purges, redrives, manual retries and bulk changes. The other runs omit these
+    /// operations, because they remove jobs that the other calls need.
     /// </summary>
     private const long OperationsOneIn = 3;
 
-    /// <summary>One run in this many has queues with limits.</summary>
+    /// <summary>On average, one simulated run in this many applies limits to its queues.</summary>
     private const long LimitsOneIn = 3;
 
     /// <summary>One run in this many has recurring schedules.</summary>
@@ -77,7 +77,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Whether clients occasionally purge or redrive a queue, retry or change a job, or change jobs in bulk.</summary>
     public bool Operates { get; init; }
 
-    /// <summary>Whether clients also use the <see cref="Limited"/> queues and set limits on them.</summary>
+    /// <summary>
+    /// Whether clients also use the queues that may be paused or limited (<see cref="Limited"/>), and set limits on them.
+    /// </summary>
     public bool Limits { get; init; }
 
     /// <summary>Whether clients occasionally put, pause, run or delete a recurring schedule.</summary>
@@ -91,7 +93,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>The queue that receives the jobs of recurring schedules.</summary>
     public const string ScheduledQueue = "scheduled";
 
-    /// <summary>The number of clients, including those of the burst.</summary>
+    /// <summary>
+    /// The total number of clients, including the extra ones that act on the <c>Burst</c> (many jobs with identical timing).
+    /// </summary>
     public int AllClients => Clients + (Burst is null ? 0 : Burst.Clients);
 
     /// <summary>Queues with short-lived jobs. Such a queue is repeatedly created and removed with its last job.</summary>

@@ -8,7 +8,7 @@ internal enum NetworkEffect
     /// <summary>The message was delivered twice.</summary>
     Doubled,
 
-    /// <summary>A later message arrived first.</summary>
+    /// <summary>The message was overtaken by one that was sent later.</summary>
     Overtaken,
 
     /// <summary>A write to a connection was delayed, along with everything after it on that connection.</summary>

@@ -96,8 +96,8 @@ internal sealed class SimulatedCluster : IDisposable
         long syncErrors = node.Disk.SyncErrors;
         node.Node = Node.Start(options, environment);
         RequireNoSyncErrors(node, syncErrors);
-        // Nothing runs during a simulated hang, so set the marker that a real apply loop would have set before it hung. The node
-        // uses it to detect the stall.
+        // A node detects a stuck apply loop from the time at which the loop became busy. No code runs during a simulated hang, so
+        // set that time here, as a real loop would have before it hung.
         NodeShared shared = node.Node.Parts.Shared;
         loops.StallChanged = (name, isStalled) =>
         {
@@ -151,8 +151,8 @@ internal sealed class SimulatedCluster : IDisposable
                 $"P11: not within {ms} ms of virtual time: {what}{(OmitsTimelineFromErrors ? "" : $"\n{History}")}"
             );
 
-            // Advance time only up to the next poll. If all nodes are down, there are no events, and only the polled callback can
-            // restart the nodes.
+            // Advance virtual time no further than the next check of the awaited condition. If all nodes are down, no events are
+            // scheduled, and only the condition's callback can restart the nodes.
             Step(everyMs > 0 ? Math.Min(pollAt, end) : end);
         }
     }

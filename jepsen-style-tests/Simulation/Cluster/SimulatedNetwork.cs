@@ -449,8 +449,8 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
     }
 
     /// <summary>
-    /// Notifies a node that a peer it does not know has tried to connect. The attempt fails, but the node may then accept the
-    /// next one.
+    /// Notifies node <c>called</c> that a peer that it does not know has tried to connect. This attempt fails, but the node may
+    /// then accept the peer's next attempt.
     /// </summary>
     private void Introduce(SimulatedPeer caller, SimulatedPeer called)
     {

@@ -149,7 +149,9 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     /// </summary>
     public ulong Digest => SplitMix64.Mix(_pastDigest ^ _disk.Digest ^ SplitMix64.Mix(_loops?.Digest ?? 0));
 
-    /// <summary>Records a start and returns its sequence number.</summary>
+    /// <summary>
+    /// Records that the node's process is starting, and returns how many times it has been started, including this time.
+    /// </summary>
     public int BeginLife()
     {
         _errorsBefore = DiskErrors;

@@ -70,8 +70,8 @@ internal sealed class SimulatedTransfer(SimulatedNetwork network, SimulatedPeer 
     }
 
     /// <summary>
-    /// Runs <c>work</c> once the transfer has delivered <c>carriedBytes</c> in total and a further delay has passed. Returns
-    /// <paramref name="onTimeout"/> instead if the path is stalled for too long.
+    /// Runs <c>work</c> once the transfer has delivered <c>carriedBytes</c> in total and a further <c>microseconds</c> have
+    /// passed. Returns <paramref name="onTimeout"/> instead if the network path between the nodes is stalled for too long.
     /// </summary>
     private Task<T> Later<T>(long microseconds, Func<T> work, T onTimeout, CancellationToken cancellation, long carriedBytes = 0)
     {

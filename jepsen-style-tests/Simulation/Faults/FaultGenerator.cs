@@ -163,8 +163,9 @@ internal static class FaultGenerator
     }
 
     /// <summary>
-    /// Generates a wall clock jump on one of the nodes whose clock may be wrong. Only the first of those clocks may jump ahead,
-    /// because two fast clocks could move the median, and thus cluster time, ahead while other nodes are unreachable.
+    /// Generates a wall clock jump on one of the nodes listed in <c>plan.SkewedClocks</c>. Only the first listed node may jump
+    /// ahead. While other nodes are unreachable, two fast clocks could advance the median of the clocks, and with it the cluster
+    /// time.
     /// </summary>
     private static Gen<FaultEvent> JumpWall(SeedPlan plan) =>
         from node in Gen.Elements<int>(plan.SkewedClocks)

@@ -59,7 +59,7 @@ internal enum FaultPattern
     /// <summary>The apply loops of all nodes are slow at the same time.</summary>
     SlowApplies,
 
-    /// <summary>Fails the less common disk operations, including during startup.</summary>
+    /// <summary>Makes the less common disk operations fail, including during startup.</summary>
     RareDiskError,
     BreakDisk,
     CutClients,

@@ -268,8 +268,9 @@ internal sealed class SeededFaultGenerator(SeedPlan plan, RandomStreams streams)
         _atMs = 2_000 + Below(plan.DurationMs / 2);
         int victim = 1 + (int)Below(plan.Nodes);
         long shard = Below(plan.Shards);
-        // The simulator skips the bit flip while too few other nodes have all committed entries, so schedule several attempts.
-        // The checkpoint that reveals the flip comes after these attempts, when the nodes killed below are down.
+        // The simulator flips a bit in the victim's state only if enough other nodes have all committed entries, so try
+        // repeatedly for this long. The checkpoint that reveals the corruption comes afterwards, while the nodes that are killed
+        // below are down.
         const long TriesMs = 3_000;
         long shownMs = TriesMs + Below(2_000);
         for (long afterMs = 0; afterMs < TriesMs; afterMs += 150)

@@ -66,8 +66,8 @@ internal static class DirectedScenarios
         ];
 
     /// <summary>
-    /// Node 5 learns of a new leader while its disk hangs, dies, and then reconnects to the old leader, which does not yet know
-    /// that it was deposed.
+    /// Node 5 learns of a new leader while its disk hangs, so it cannot persist the new term. It then crashes, restarts and
+    /// reconnects to the old leader, which does not yet know that it was deposed.
     /// </summary>
     public static FaultEvent[] TermIsForgotten(SplitMix64 random)
     {
@@ -85,8 +85,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Node 3 leads and is isolated. One of the others is elected; the other loses its disk and reconnects to node 3 while the
-    /// new leader is isolated. It must not vote a second time in that term.
+    /// Node 3 leads and is isolated. One of the other two nodes is elected. The remaining node loses its disk and reconnects to
+    /// node 3 while the new leader is isolated. The wiped node must not vote a second time in the same term.
     /// </summary>
     public static FaultEvent[] VoterIsWiped(SplitMix64 random)
     {
@@ -177,8 +177,8 @@ internal static class DirectedScenarios
     }
 
     /// <summary>
-    /// Leadership is transferred to node 2, whose messages are dropped from then on, so its term exceeds that of the remaining
-    /// leader.
+    /// Transfers leadership to node 2 and drops all messages that it sends from then on. Node 2 campaigns unheard, so its term
+    /// exceeds that of the leader, which remains leader.
     /// </summary>
     public static FaultEvent[] TransferToMuteNode(SplitMix64 random) =>
         [

@@ -35,11 +35,13 @@ internal static class MutantPages
         ];
     }
 
-    /// <summary>Wipes a node, so that it has to fetch everything.</summary>
+    /// <summary>Wipes a random node's disk, so that the node has to fetch its whole state from its peers.</summary>
     private static FaultEvent[] NodeLosesEverything(SplitMix64 random) =>
         [new FaultEvent(0, FaultKind.Wipe, FaultTarget.Node(1 + (int)random.NextBelow(3)), DurationMs: 200)];
 
-    /// <summary>Wipes a node and repeatedly breaks the transfers to it.</summary>
+    /// <summary>
+    /// Erases one node's disk, and then repeatedly interrupts the checkpoint transfers with which that node catches up.
+    /// </summary>
     private static FaultEvent[] TransfersBreak(SplitMix64 random)
     {
         int lost = 1 + (int)random.NextBelow(3);

@@ -69,7 +69,8 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
             return new MutantResult(mutantCase, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
         }
 
-        // The other findings help to explain why the mutant was not caught.
+        // No run produced the expected violation. Report the other violations, which help to explain why the mutant (a deliberate
+        // bug) was not caught.
         return new MutantResult(
             mutantCase,
             null,

@@ -3,8 +3,9 @@ using System.Globalization;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Implements <c>--mutants --plain [MUTANT...]</c>: reports how many ordinary seeds it takes to catch each mutant by any
-/// property. An uncaught mutant is not a failure, because some need a fault sequence that seeds rarely generate.
+/// Implements <c>--mutants --plain [MUTANT...]</c>: reports how many ordinary simulation seeds it takes until any check detects
+/// each mutant (a deliberate bug). An undetected mutant is not a failure, because some need a fault sequence that seeds rarely
+/// generate.
 /// </summary>
 internal static class PlainCommand
 {

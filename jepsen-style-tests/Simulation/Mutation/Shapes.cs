@@ -107,7 +107,7 @@ internal static class Shapes
 
     private static FaultTarget Leader => FaultTarget.LeaderOf(0);
 
-    /// <summary>Adds large payloads, which trigger checkpoints.</summary>
+    /// <summary>Adds large payloads to the generated runs, so that the log grows enough to trigger checkpoints.</summary>
     public static Func<ulong, RunCase> Big(Func<ulong, RunCase> shape) =>
         seed =>
         {
@@ -115,7 +115,9 @@ internal static class Shapes
             return run with { Workload = run.Workload with { BigPercent = 25 } };
         };
 
-    /// <summary>Adds so many large payloads that checkpoints follow each other closely.</summary>
+    /// <summary>
+    /// Changes a run generator so that its workload has many large payloads, which makes checkpoints follow each other closely.
+    /// </summary>
     public static Func<ulong, RunCase> VeryBig(Func<ulong, RunCase> shape) =>
         seed =>
         {
@@ -176,7 +178,7 @@ internal static class Shapes
             };
         };
 
-    /// <summary>Adds paused and limited queues.</summary>
+    /// <summary>Makes the generated runs also pause queues and set limits on them.</summary>
     public static Func<ulong, RunCase> Limiting(Func<ulong, RunCase> shape) =>
         seed =>
         {

@@ -21,7 +21,10 @@ internal static class ShrinkProof
     /// </summary>
     private static readonly Mutant[] TestedMutants = [Mutant.WallClockStamps, Mutant.AcknowledgedBeforeSync];
 
-    /// <summary>Returns the numbers of mutants for which the proof passed and failed.</summary>
+    /// <summary>
+    /// Checks, for each tested mutant (deliberate bug), that a failing run can be found and shrunk to a small one. Returns for
+    /// how many mutants this passed and failed.
+    /// </summary>
     public static (int Passed, int Failed) Run(Action<string> report)
     {
         int passed = TestedMutants.Count(mutant => Holds(mutant, report));
@@ -34,7 +37,8 @@ internal static class ShrinkProof
         PropertyFailure? failure = null;
         for (ulong replay = 1; replay <= MaxRuns && failure is null; replay++)
         {
-            // The original run must have many faults; shrunk runs may have any number.
+            // Skip a generated run that has too few faults to demonstrate shrinking. This minimum applies only to the initial
+            // run, not to its shrunk versions.
             if (RunProperty.Draw(replay).Schedule.Events.Count < MinInitialFaults)
                 continue;
             failure = RunProperty.FindFailure(replay, MaxShrinkingRuns, run =>

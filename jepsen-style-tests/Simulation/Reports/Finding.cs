@@ -13,7 +13,7 @@ internal sealed record Finding(string Property, string Message, string Location)
 {
     private const string InvariantName = "invariant";
 
-    /// <summary>The property and the full first line of the message.</summary>
+    /// <summary>A one-line summary: the name of the violated property, followed by the full first line of the message.</summary>
     public string Headline
     {
         get

@@ -6,12 +6,14 @@ internal sealed class RecoveryTimes
     private const int HighestShown = 5;
 
     /// <summary>
-    /// For each queue, the time it took to enqueue, lease and finish a job while only a bare majority of the nodes was free of
-    /// faults. The queues are tested in sequence, and each is timed from the end of the previous test.
+    /// For each queue, the time in ms to enqueue, lease and finish a job while only a bare majority of the nodes was free of
+    /// faults. The queues are tested one after another, and each time is measured from the end of the previous queue's test.
     /// </summary>
     public List<long> MajorityMs { get; } = [];
 
-    /// <summary>The time until a job was enqueued, leased and finished after everything had healed.</summary>
+    /// <summary>
+    /// For each run, the time from the healing of all faults until a first job had been enqueued, leased and finished.
+    /// </summary>
     public List<long> FirstResponseMs { get; } = [];
 
     /// <summary>The time until every node was ready and a voter of every shard.</summary>

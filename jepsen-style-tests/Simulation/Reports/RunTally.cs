@@ -19,7 +19,7 @@ internal sealed class RunTally
     /// </summary>
     public int StartsChecked { get; private set; }
 
-    /// <summary>The number of checked restarts that happened on a corrupted disk.</summary>
+    /// <summary>The number of restarts counted in <c>StartsChecked</c> at which the node's disk was corrupted.</summary>
     public int StartsCorrupted { get; private set; }
 
     /// <summary>
@@ -62,8 +62,8 @@ internal sealed class RunTally
     public int RunsThatEvict { get; private set; }
 
     /// <summary>
-    /// The number of runs that were configured to heal only a bare majority of the nodes at first, and to check that it makes
-    /// progress.
+    /// The number of runs that were configured to first remove the faults from only a minimal majority of the nodes, and to check
+    /// that this majority makes progress alone.
     /// </summary>
     public int MajorityWanted { get; private set; }
 
@@ -73,22 +73,29 @@ internal sealed class RunTally
     /// </summary>
     public SortedDictionary<string, int> Majority { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of client calls made while only a bare majority of the nodes had healed.</summary>
+    /// <summary>
+    /// The number of client calls made during the phase in which faults had ended on only a bare majority of the nodes.
+    /// </summary>
     public long CallsDuringMajority { get; set; }
 
     /// <summary>
-    /// The outcomes of the per-queue progress checks made while only a bare majority of the nodes had healed, including skipped
-    /// checks.
+    /// Counts, by outcome, the checks that a queue makes progress while only a bare majority of the nodes has recovered from
+    /// faults. Skipped checks are counted too.
     /// </summary>
     public SortedDictionary<string, int> Queues { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Runs in which a bit flipped in a node's state and all nodes converged again.</summary>
     public int StatesCorrupted { get; set; }
 
-    /// <summary>Nodes that stopped because a majority had a different state.</summary>
+    /// <summary>
+    /// The number of times a node stopped because its state differed from the state of a majority of the nodes.
+    /// </summary>
     public int NodesOutvoted { get; set; }
 
-    /// <summary>Nodes that stopped and replayed the log because no majority could decide which state was correct.</summary>
+    /// <summary>
+    /// The number of times a node stopped and rebuilt its state by replaying the log, because the nodes' states differed and no
+    /// majority agreed on one.
+    /// </summary>
     public int NodesReplayed { get; set; }
 
     /// <summary>

@@ -7,7 +7,9 @@ internal sealed record RunVerdict(IReadOnlyList<Finding> Findings, string Report
 {
     public static RunVerdict Passed { get; } = new([], "");
 
-    /// <summary>The calls that the findings mention, and related calls; empty if the run passed.</summary>
+    /// <summary>
+    /// The client calls that the reported violations mention, and related calls, as text. Empty if the run passed.
+    /// </summary>
     public string Calls { get; init; } = "";
 
     public bool Failed => Findings.Count > 0;

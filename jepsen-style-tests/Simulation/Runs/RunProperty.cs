@@ -48,7 +48,8 @@ internal static class RunProperty
             return false;
         }
 
-        // Vary the number of faults, as FsCheck would over a check with many runs.
+        // Derive FsCheck's size parameter, which controls the number of faults, from the seed. Each check has only one run, so
+        // FsCheck would not vary the size itself.
         int size = 1 + (int)(replay % MaxSize);
         // FsCheck's seed is a pair of numbers, of which the second must be odd.
         Config config = Config
@@ -95,7 +96,7 @@ internal static class RunProperty
 
         public void OnStartFixture(Type t)
         {
-            // Intentionally silent.
+            // Intentionally empty, so that this test runner prints nothing.
         }
 
         public void OnArguments(
@@ -107,7 +108,7 @@ internal static class RunProperty
             > every
         )
         {
-            // Intentionally silent.
+            // Print nothing, so that FsCheck's progress does not appear in the output.
         }
 
         public void OnShrink(
@@ -115,7 +116,7 @@ internal static class RunProperty
             Microsoft.FSharp.Core.FSharpFunc<Microsoft.FSharp.Collections.FSharpList<object>, string> everyShrink
         )
         {
-            // Intentionally silent.
+            // This FsCheck callback intentionally prints nothing.
         }
 
         public void OnFinished(string name, TestResult testResult)

@@ -200,10 +200,10 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Runs every checker, regardless of what the others find. For an aborted run it checks the calls, and also the logs if all
-    /// committed entries are known.
+    /// Runs every checker, regardless of what the others find. For an aborted run it checks the client calls, and also the Raft
+    /// logs if all committed entries are known.
     /// </summary>
-    /// <returns>The replayed logs, or null if they are not known.</returns>
+    /// <returns>The result of replaying the logs, or null if the committed entries are not all known.</returns>
     public GroundTruth? RunCheckers(Findings findings, bool ended)
     {
         GroundTruth? truth = null;
@@ -254,15 +254,15 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Returns how far cluster time jumped forward at this entry, in milliseconds. This is how much less the entry's timestamp
-    /// lagged true time than the previous entry's did.
+    /// Returns how far cluster time jumped forward at this entry, in milliseconds: the previous entry's lag behind true time
+    /// minus this entry's lag, or 0 if the lag grew.
     /// </summary>
     private long SteppedMs(ShardGroundTruth shard, LogIndex index) =>
         Math.Max(0, watch.LagMs(shard.Shard, new LogIndex(index.Value - 1)) - watch.LagMs(shard.Shard, index));
 
     /// <summary>
-    /// Returns whether the process that received the call has exited. After the faults have healed, this is the only accepted
-    /// reason for a node not to release a lease that was granted after its client had gone.
+    /// Returns whether the node process that received the call has exited. A node must release any lease that it grants to a
+    /// client that has disconnected; once the faults have healed, only such an exit excuses a failure to do so.
     /// </summary>
     private bool HasEnded(Operation call) => cluster[call.Node].Lives > call.Life;
 
@@ -430,7 +430,7 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Returns whether the queue's shard has more pages than its high-water mark, so that it rejects new jobs (see
+    /// Returns whether the queue's shard has grown beyond the number of pages at which it starts rejecting new jobs (see
     /// docs/consistency.md). Any node can be inspected, because all have the same state.
     /// </summary>
     private bool IsStateFull(string queue)
@@ -499,7 +499,7 @@ internal sealed partial class SeedEnd(
             return (1, 0);
         }
 
-        // The queue was removed with its last job, or all its enqueues were rejected.
+        // The queue does not exist, either because it was removed with its last job or because all enqueues to it were rejected.
         if (!read.Found)
             return (0, 0);
         var reader = new MessagePackReader(read.Result.Span);

@@ -71,9 +71,9 @@ internal sealed record SeedPlan
     public FaultKind? Affliction { get; init; }
 
     /// <summary>
-    /// The ids of the nodes whose wall clocks may be wrong. They are a minority, because cluster time follows the median clock,
-    /// and only the first may be ahead. Separately, all clocks may be set back together (<see cref="FaultPattern.SetWalls"/>),
-    /// which cannot make any job run early.
+    /// The ids of the nodes whose wall clocks may be wrong. Cluster time follows the median clock, so these nodes are a minority,
+    /// and only the first of them may have a clock that is ahead. A separate fault (<see cref="FaultPattern.SetWalls"/>) may set
+    /// all clocks back together, which cannot make any job run early.
     /// </summary>
     public required IReadOnlyList<int> SkewedClocks { get; init; }
 

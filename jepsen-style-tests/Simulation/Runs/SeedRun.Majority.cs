@@ -5,7 +5,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The phase in which only a majority is healed and all other nodes stay broken.</summary>
+/// <summary>
+/// The phase of a simulated run that removes the faults from only a majority of the nodes, and checks that the cluster makes
+/// progress while the other nodes stay broken.
+/// </summary>
 internal sealed partial class SeedRun
 {
     private const long CalmMs = 3_000;
@@ -15,7 +18,7 @@ internal sealed partial class SeedRun
     private const long FullMicroseconds = 7_000_000;
     private const int MaxCallAttempts = 200; // attempts per call while the node is overloaded
 
-    // the request's deadline, plus the time that a lease request may wait for jobs
+    // How long to wait for a call's outcome: the request's deadline, plus the time that a lease request may wait for jobs.
     private const long CallTimeoutMs = 14_000;
     private const long MaxLostMicroseconds = 900_000_000;
 
@@ -156,7 +159,8 @@ internal sealed partial class SeedRun
         ulong salt = random.NextUInt64();
         if (Plan.Affliction is { } fixedKind)
             _faults.InjectPermanent(fixedKind, node, salt);
-        // If the random number is past the end of the list, the node gets no additional fault.
+        // The random index has one more possible value than there are fault kinds. That value leaves the node without an
+        // additional fault.
         else if (drawn < kinds.Length)
             _faults.InjectPermanent(kinds[drawn], node, salt);
     }
@@ -175,8 +179,9 @@ internal sealed partial class SeedRun
         bool isEmpty = false;
         while (true)
         {
-            // No progress is possible: the shard is full of finished jobs that are retained beyond this phase. The cluster is
-            // still live, because it committed the rejected enqueue and the empty lease.
+            // Skip the progress check: the shard is full of finished jobs that are retained for longer than the check lasts, so
+            // it can accept no new job. The cluster is still live, because it committed the rejected enqueue and the empty lease
+            // request.
             if (isEmpty && Now - since >= FullMicroseconds)
                 return (false, "skipped: the state is full and no job is left to finish");
             long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
@@ -184,7 +189,8 @@ internal sealed partial class SeedRun
                 took < boundMs * 1000,
                 $"P11: queue {queue} makes progress through the healed nodes within {boundMs} ms"
             );
-            // An overloaded node rejects calls immediately, so time must be advanced explicitly.
+            // Advance simulated time explicitly, because an overloaded node rejects calls immediately, so the calls themselves
+            // take no time.
             _cluster.RunFor(20);
             SimulatedNode node = next();
             for (int others = 1; others < _cluster.Nodes.Count && !IsMember(node, _end.ShardOf(queue)); others++)

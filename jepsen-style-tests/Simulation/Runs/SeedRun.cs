@@ -14,7 +14,10 @@ internal sealed partial class SeedRun : IDisposable
     private const long RecoveryMs = 10_000;
     private const long LossyRecoveryMs = 20_000; // the limit on a lossy network; the longest observed was 7.9 s
 
-    /// <summary>The time limit for the first response after healing. The first call may have to wait for its deadline.</summary>
+    /// <summary>
+    /// The time limit for the first response after all faults have ended. It allows for a first call that only fails once its
+    /// request deadline has passed.
+    /// </summary>
     private const long FirstResponseMs = 15_000;
 
     private const long MaxBehindMs = TimeChecker.StepMs + 100;
@@ -238,8 +241,8 @@ internal sealed partial class SeedRun : IDisposable
     }
 
     /// <summary>
-    /// Heals all faults and requires that, within bounded time, every node is running, knows a leader, is a voter and accepts
-    /// jobs (property P11).
+    /// Removes all injected faults and requires that, within bounded time, every node is running, knows a leader, is a voter and
+    /// accepts jobs (property P11).
     /// </summary>
     private void Heal()
     {

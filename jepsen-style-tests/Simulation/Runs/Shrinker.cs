@@ -7,8 +7,8 @@ namespace RaftQueue.Simulation;
 internal static class Shrinker
 {
     /// <summary>
-    /// Returns smaller candidates, most promising first. It removes halves, quarters and so on of the events (delta debugging,
-    /// Zeller and Hildebrandt 2002), then reduces the cluster's shape, then individual numbers.
+    /// Returns simpler variants of a failing run, most promising first. It removes halves, quarters and so on of the fault events
+    /// (delta debugging, Zeller and Hildebrandt 2002), then shrinks the cluster, the load and the individual events.
     /// </summary>
     public static IEnumerable<RunCase> Smaller(RunCase run) =>
         FewerEvents(run).Concat(SmallerShape(run)).Concat(LessLoad(run)).Concat(ShorterEvents(run));
@@ -238,8 +238,8 @@ internal static class Shrinker
     private static bool Exists(FaultTarget target) => target.IsLeader || target.Number <= 3;
 
     /// <summary>
-    /// Returns whether a fault is still within the fault model once the run has three nodes, of which only one may have a wall
-    /// clock that is ahead.
+    /// Returns whether a fault may still be injected after the run is reduced to three nodes. In such a run, only one node's wall
+    /// clock may jump ahead.
     /// </summary>
     private static bool IsAllowed(RunCase run, FaultEvent fault) =>
         fault.Kind != FaultKind.JumpWall

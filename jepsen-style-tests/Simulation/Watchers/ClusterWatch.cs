@@ -29,7 +29,7 @@ internal sealed class ClusterWatch
 
     private const int MaxSmallFrameBytes = 1_024;
 
-    /// <summary>The number of violations after which a node's process is no longer checked.</summary>
+    /// <summary>The number of violations after which checking of a node stops until the node restarts.</summary>
     private const int MaxFindingsPerProcess = 3;
 
     private readonly SimulatedCluster _cluster;
@@ -127,7 +127,7 @@ internal sealed class ClusterWatch
     /// <summary>How far clock drift may move cluster time ahead of real time, in milliseconds.</summary>
     private long AheadMs => MaxDriftPpm * OldestSampleMs / 1_000_000;
 
-    /// <summary>Returns the index through which all committed entries are known.</summary>
+    /// <summary>Returns the log index up to which this watcher has observed every committed entry of the shard.</summary>
     public LogIndex CommittedTo(int shard) => _committed[shard].KnownTo;
 
     public ulong? StateHashAt(ShardId shard, LogIndex index) => _raft.StateAt(shard, index.Value);
@@ -250,9 +250,9 @@ internal sealed class ClusterWatch
     /// commits.
     /// </summary>
     /// <remarks>
-    /// Commits are checked in any term that the node has led, even if the commit removed it from leadership. In the step in which
-    /// it was elected, only a commit of an entry of the new term is checked, because the node may have learned an earlier one as
-    /// a follower.
+    /// Commits are checked in any term that the node has led, even if the commit removed it from leadership. In the simulation
+    /// step in which the node was elected, a commit is checked only if its entry is from the new term, because the node may have
+    /// learned of an earlier commit as a follower.
     /// </remarks>
     private void CheckLeader(NodeId id, RaftNode raft, ShardId shard, ReplicaView view)
     {
@@ -408,8 +408,8 @@ internal sealed class ClusterWatch
     }
 
     /// <summary>
-    /// Returns the durable index of a message's sender, or null if the sender is no longer in the message's term, because its log
-    /// may have been truncated since.
+    /// Returns the last log index that a message's sender has stored durably. Returns null if the sender is down or has left the
+    /// message's term, because its log may have been truncated since it sent the message.
     /// </summary>
     private long? DurableOf(NodeId from, Message message) =>
         _cluster[from.Value].Node?.Parts.Replica.Shards[message.Shard.Value].Raft is { } raft && raft.Term == message.Term

@@ -53,8 +53,8 @@ internal sealed class DiskWatch
             LogIndex durable = replica.Raft.DurableIndex;
             if (replica.Raft.Effects.LogRestart is not null || durable == seen.Durable)
                 continue;
-            // In quorum-memory mode, an entry counts as durable once it is written, even before it is synced. The sync check
-            // therefore does not apply, and a later log batch is no proof of a sync.
+            // With `Durability.QuorumMemory`, a node reports an entry as durable once it is written, even before it is synced. So
+            // do not check that such entries were synced, and do not treat a later log batch as proof of a sync.
             bool isWritten = running.Parts.Shared.Options.Durability == Durability.QuorumMemory;
             bool isFirst = seen.Durable == LogIndex.Zero;
             grew |= !isWritten && CheckEntries(node, running, replica.Shard, seen.Durable, durable) && !isFirst;
@@ -216,10 +216,10 @@ internal sealed class DiskWatch
 
     /// <summary>The most recent observation of a replica.</summary>
     /// <param name="Replica">The replica of the node's current process.</param>
-    /// <param name="Durable">The durable index at the last observation.</param>
+    /// <param name="Durable">The last durable log index at that observation.</param>
     /// <param name="Before">
-    /// The durable index before the latest batch became durable. That batch's header proves that the entries up to this index
-    /// were synced.
+    /// The value of <c>Durable</c> before the latest batch of log writes was synced. That batch's header records that the entries
+    /// up to this index were already synced.
     /// </param>
     private readonly record struct Seen(ShardReplica Replica, LogIndex Durable, LogIndex Before);
 }

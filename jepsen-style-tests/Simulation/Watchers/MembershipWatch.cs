@@ -25,7 +25,8 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
             ref Seen seen = ref CollectionsMarshal.GetValueRefOrAddDefault(_seen, (id, replica.Shard), out _);
             if (seen.Replica != replica)
             {
-                // Do not read the entries that the node started with: an injected read error must hit the node, not this check.
+                // The node has just started. Record where its log ends without reading the entries, because this check could
+                // otherwise trigger an injected read error that is meant for the node.
                 seen = new Seen(replica, raft.LastIndex, raft.LastTerm, raft.LastIndex);
             }
             else if (seen.Last != raft.LastIndex || seen.Term != raft.LastTerm)
@@ -77,7 +78,10 @@ internal sealed class MembershipWatch(IReadOnlyList<CommittedLog> committed)
         );
     }
 
-    /// <summary>Checks that a truncated membership is no longer in effect, even if the log has grown past it since.</summary>
+    /// <summary>
+    /// Checks that the node's membership equals the committed one at the same log index. This detects a node that still uses a
+    /// membership whose entry was truncated, even if its log has grown past that index since.
+    /// </summary>
     private static void CheckRecord(NodeId id, RaftNode raft, CommittedLog committed)
     {
         if (raft.MembershipIndex > raft.CommitIndex || committed.MembershipAt(raft.MembershipIndex) is not { } record)

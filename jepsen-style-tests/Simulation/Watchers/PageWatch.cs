@@ -12,7 +12,9 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal sealed class PageWatch(RaftChecker raft)
 {
-    /// <summary>One in this many indexes is sampled, because hashing a state costs as much as applying several entries.</summary>
+    /// <summary>
+    /// States are hashed at only one in this many log indexes, because hashing a state costs as much as applying several entries.
+    /// </summary>
     private const ulong SampleOneIn = 4;
 
     private const int MaxAudits = 16;

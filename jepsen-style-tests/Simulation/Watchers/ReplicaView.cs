@@ -64,7 +64,8 @@ internal sealed class ReplicaView
         for (long at = last.Value + 1; at <= LastIndex.Value; at++)
             _terms.Remove(at);
 
-        // Equal index and term imply the same entry; the caller checks that this holds.
+        // Search backward for the newest entry whose term is unchanged since the last observation. By Raft's log matching
+        // property, which the caller checks, only later entries can have changed.
         long from = last.Value;
         while (
             from >= _stored.FirstIndex.Value

@@ -62,8 +62,8 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
     }
 
     /// <summary>
-    /// Checks a node that has started. Returns true if it reports that it lost its term and vote, and therefore does not
-    /// participate.
+    /// Checks a node that has started successfully. Returns true if the node reports that it lost its stored term and vote, and
+    /// therefore does not participate in Raft.
     /// </summary>
     public bool CheckSuccess(SimulatedNode node)
     {
@@ -83,8 +83,8 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
                 Corrupted++;
         }
 
-        // Only checkpoint corruption can still surface, because startup read the entire log and rewrote the copies of the
-        // identity and hard state.
+        // From now on, the node can encounter injected corruption only in its checkpoints, because startup read the entire log
+        // and rewrote the copies of the identity and hard state.
         node.CorruptedParts = StoredCopies.CorruptionOn(node.Disk) & CorruptedParts.Checkpoints;
         return lostHardState;
     }
@@ -131,7 +131,10 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
         }
     }
 
-    /// <summary>Checks the recovered hard state. Returns true if the node legitimately lost it.</summary>
+    /// <summary>
+    /// Checks the hard state (term and vote) that a node recovered at startup. Returns true if the node lost it for a legitimate
+    /// reason, such as having no intact copy.
+    /// </summary>
     private bool CheckHardState(SimulatedNode node)
     {
         List<RecoveredShard> found =

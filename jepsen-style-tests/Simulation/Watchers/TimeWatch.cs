@@ -81,7 +81,7 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>Checks an entry that a leader appended in its own term during this step.</summary>
+    /// <summary>Checks the timestamp of an entry that a leader appended in its own term during this simulation step.</summary>
     public void CheckStamp(SimulatedNode node, ShardReplica replica, LogEntry entry, LogEntry? before)
     {
         long own = node.Clock.MonotonicMicroseconds;
@@ -222,8 +222,8 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Returns the range of offsets from the correct time that the leader's sample of another node's clock may have. A sample
-    /// that was held up in transit may be arbitrarily far behind.
+    /// Returns the minimum and maximum error, in ms, of the leader's reading of another node's wall clock, relative to the
+    /// correct time. A reading that was held up in transit may be arbitrarily far behind.
     /// </summary>
     private (long Min, long Max) SampleRange(SimulatedNode leader, NodeId other)
     {
@@ -297,7 +297,10 @@ internal sealed class TimeWatch(SimulatedCluster cluster)
         /// </summary>
         public long PausedForMs { get; set; }
 
-        /// <summary>The part of <see cref="PausedForMs"/> that comes from earlier pauses.</summary>
+        /// <summary>
+        /// The part of <see cref="PausedForMs"/>, the combined length of a series of closely spaced pauses of the node, that
+        /// precedes the latest pause.
+        /// </summary>
         public long PausedBeforeMs { get; set; }
 
         /// <summary>When the node was last seen paused.</summary>

@@ -9,8 +9,8 @@ namespace RaftQueue.Failover;
 internal sealed class CheckedRun(Cluster cluster, Verdict verdict, string directory, int seed)
 {
     /// <summary>
-    /// A node's limit on in-flight requests for new work. It exceeds the number of requests that clients abandon, so that only a
-    /// <see cref="CapacityHog"/> exhausts it.
+    /// The limit on each node's in-flight requests for new work, such as enqueues. It is high enough that requests abandoned by
+    /// normal clients cannot reach it; only deliberate overload by a <see cref="CapacityHog"/> does.
     /// </summary>
     public const int Capacity = 64;
 

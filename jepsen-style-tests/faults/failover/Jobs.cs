@@ -6,7 +6,7 @@ using RaftQueue.Harness;
 
 namespace RaftQueue.Failover;
 
-/// <summary>Enqueues many jobs, and leases them to see which exist.</summary>
+/// <summary>Helpers that fill a queue with many jobs, and later lease the jobs to check which of them still exist.</summary>
 internal static class Jobs
 {
     private const int Batch = 1000;

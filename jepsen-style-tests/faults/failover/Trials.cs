@@ -88,7 +88,10 @@ internal sealed class Trials(Cluster cluster, Verdict verdict, string queue)
         return false;
     }
 
-    /// <summary>Returns the longest time after the signal without a confirmation from either node, in milliseconds.</summary>
+    /// <summary>
+    /// Returns the longest time, in milliseconds, for which neither of the other two nodes confirmed an enqueue after the leader
+    /// was killed, stopped or frozen.
+    /// </summary>
     private static double LongestGap(Confirmation[] ordered, long signalled)
     {
         double longest = 0;

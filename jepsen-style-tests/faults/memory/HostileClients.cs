@@ -55,7 +55,7 @@ internal sealed class HostileClients(IReadOnlyList<ClusterNode> nodes)
         {
             all.Add(StayConnectedAsync(nodes[number % nodes.Count].Address.Port, number / nodes.Count, end));
 
-            // A listener drops most connections if thousands arrive together, and TCP takes seconds to retry.
+            // Pace the connections. A listener drops most of them if thousands arrive together, and TCP takes seconds to retry.
             if (number % 100 == 0)
                 await Task.Delay(10, CancellationToken.None);
         }

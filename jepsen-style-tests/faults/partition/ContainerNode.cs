@@ -69,7 +69,10 @@ internal sealed class ContainerNode : ClusterNode
         );
     }
 
-    /// <summary>Signals through Docker, which would immediately restart a node that was killed in any other way.</summary>
+    /// <summary>
+    /// Sends the signal with <c>docker kill</c>, because Docker would immediately restart a node that was killed in any other
+    /// way.
+    /// </summary>
     public override void Send(int signal) =>
         Tool.Run("docker", ["kill", "--signal", signal.ToString(CultureInfo.InvariantCulture), _container]);
 

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Partition;
 
-/// <summary>Renders a run as a self-contained HTML page, written for readers who do not know Raft.</summary>
+/// <summary>Renders a fault injection run as a self-contained HTML page, written for readers who do not know Raft.</summary>
 internal static class Report
 {
     private const string Style = """

@@ -28,7 +28,7 @@ internal sealed class RunSummary
                 .OrderBy(write => write.Received),
         ];
         (Calls, Unanswered) = (calls.Count, calls.Count(call => call.Type == "info"));
-        // A new leader is detected by the first response in its term.
+        // The time at which each new leader took over is approximated by the first client response in its term.
         NewLeaders =
         [
             .. calls
@@ -85,7 +85,10 @@ internal sealed class RunSummary
         return $"{Options.NameOf(kind.Key)} {waits[(waits.Count - 1) / 2]:0} ms, at most {waits[^1]:0} ms";
     }
 
-    /// <summary>Returns the longest gap between confirmations from any node, among the gaps that overlap the interval.</summary>
+    /// <summary>
+    /// Returns the longest time in ms during which no node confirmed a write, measured from <c>start</c> to the first
+    /// confirmation after <c>end</c>.
+    /// </summary>
     private double LongestWaitMs(double start, double end)
     {
         double longest = 0;

@@ -60,7 +60,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
     {
         for (int size = Faults.Count / 2; size > 0; size /= 2)
         {
-            // Start from the end, because faults after the failure have no effect.
+            // Try removing the last faults first, because faults injected after the failure cannot have caused it.
             for (int end = Faults.Count; end > 0; end -= size)
                 yield return new Schedule([.. Faults.Where((_, index) => index < end - size || index >= end)]);
         }

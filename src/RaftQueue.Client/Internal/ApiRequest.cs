@@ -33,7 +33,10 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>Whether this is a worker's request, which is retried for longer than an interactive one.</summary>
     public bool IsWorkerRequest { get; init; }
 
-    /// <summary>How long the server may spend processing each attempt before it responds.</summary>
+    /// <summary>
+    /// The extra time that the server may need to process this request, such as a backup. It is added to the timeout of each
+    /// attempt.
+    /// </summary>
     public TimeSpan ProcessingTime { get; init; }
 
     /// <summary>

@@ -151,8 +151,8 @@ internal sealed class LeaseKeeper(
 
     /// <summary>
     /// Extends the lease and reports the job's progress. Returns false if the lease is lost, or if it has expired and no node has
-    /// responded for a further lease duration. The request is sent even after such a silence, because this process may merely
-    /// have been suspended.
+    /// responded for a further lease duration. The request is sent even if that time has already passed, because this process may
+    /// merely have been suspended.
     /// </summary>
     private async Task<bool> ExtendAsync(CancellationToken handled)
     {
@@ -171,7 +171,8 @@ internal sealed class LeaseKeeper(
                 return false;
             if (result.Status == LeaseStatus.Invalid)
             {
-                // Drop the progress, so that the job does not lose its lease because the server rejects that value.
+                // The server rejected the extension, probably because the progress that the handler reported is invalid. Clear
+                // the progress, or later extensions would also fail and the lease would expire.
                 options.OnError?.Invoke(
                     new RaftQueueException(
                         result.Code ?? "invalid_request",

@@ -9,7 +9,8 @@ internal sealed class PendingOutcomes
     private readonly Lock _lock = new();
     private TaskCompletionSource _any = new();
 
-    // The collected outcomes. Null while none can be added, such as during a lease request.
+    // The job outcomes, such as acks, to send with the next lease request. Null while no outcomes are accepted, for example while
+    // a lease request is in flight.
     private List<PendingOutcome>? _jobs;
 
     /// <summary>

@@ -64,7 +64,7 @@ public sealed record NewJob : JobSettings
     /// </summary>
     public JobState? State { get; init; }
 
-    /// <summary>The error of an imported dead job.</summary>
+    /// <summary>The error message to record for a job that is imported in the dead state.</summary>
     public string? Error { get; init; }
 
     /// <summary>

@@ -15,7 +15,9 @@ internal sealed class MembershipChanges(NodeState state, LeaderReplication repli
     private readonly SortedDictionary<int, MemberInfo> _swaps = [];
     private MembershipRecord? _requested;
 
-    /// <summary>The membership that should be proposed now, or null.</summary>
+    /// <summary>
+    /// The membership that the leader should append to the log next, or null if no change is needed or possible now.
+    /// </summary>
     public MembershipRecord? Wanted
     {
         get

@@ -10,14 +10,15 @@ namespace RaftQueue.Consensus;
 internal sealed class LeaderReplication
 {
     /// <summary>
-    /// A leader whose log writes or apply loop are stalled steps down after this many election timeouts if a voter is not
-    /// responding, because that voter may be able to lead.
+    /// A leader whose log writes or apply loop are stalled normally steps down only if another voter is known to be able to lead.
+    /// If a voter is not responding, its ability is unknown, so the leader steps down once the stall has lasted this many
+    /// election timeouts.
     /// </summary>
     private const int SilenceTimeouts = 10;
 
     /// <summary>
-    /// A peer is only considered able to take over leadership if its apply loop has been stalled for at most the election timeout
-    /// divided by this value.
+    /// A peer is not considered able to take over leadership if its apply loop has been stalled for longer than the election
+    /// timeout divided by this value.
     /// </summary>
     private const int ProgressDivisor = 4;
 
@@ -106,7 +107,9 @@ internal sealed class LeaderReplication
         return null;
     }
 
-    /// <summary>Appends an entry to the leader's log and sends it to every peer whose window has capacity.</summary>
+    /// <summary>
+    /// Appends an entry to the leader's log and sends it to every peer that has not reached its limit of unacknowledged appends.
+    /// </summary>
     public void Propose(LogEntry entry, bool awaitedElsewhere)
     {
         if (awaitedElsewhere)

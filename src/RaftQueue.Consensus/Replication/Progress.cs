@@ -44,7 +44,10 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// <summary>Whether the peer last reported stalled log writes.</summary>
     public bool IsLogStalled { get; set; }
 
-    /// <summary>Whether the peer last reported that it should not lead.</summary>
+    /// <summary>
+    /// Whether the peer last reported that it should not become leader, because its disk is full or it is stalled in applying
+    /// entries.
+    /// </summary>
     public bool IsUnfit { get; set; }
 
     /// <summary>Whether the peer requested a checkpoint in its last heartbeat reply.</summary>

@@ -68,8 +68,8 @@ internal static class PushHandler
     private static async Task<string?> EnqueueAsync(CommandContext context, PushedJob[] jobs, int part)
     {
         byte[] queue = jobs[0].Queue;
-        // Use a hash of the command line as the idempotency key. A client that lost the response resends the same line, and the
-        // job ids in it make every other line different.
+        // Use a hash of the Faktory command's arguments as the idempotency key. A client that lost the response resends the same
+        // arguments. Different pushes get different keys, because the arguments include the job ids.
         string line = Convert.ToHexStringLower(SHA256.HashData(context.Arguments.Span));
         IdempotencyKey key = IdempotencyKey.Of("", $"faktory/{part}", line, body: default);
         return FaktoryException.ErrorOf(

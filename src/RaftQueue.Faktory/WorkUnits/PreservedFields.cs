@@ -40,7 +40,10 @@ internal static class PreservedFields
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Returns the preserved fields, or null if the job was not pushed by a Faktory client.</summary>
+    /// <summary>
+    /// Returns the original Faktory fields that were saved in a job header when the job was pushed, or null if the job was not
+    /// pushed by a Faktory client.
+    /// </summary>
     public static JsonDocument? Find(ReadOnlySpan<byte> content)
     {
         ReadOnlySpan<byte> headers = JobContent.Find(content, ContentField.Headers);

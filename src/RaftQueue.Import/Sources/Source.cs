@@ -31,7 +31,10 @@ internal abstract class Source(IDatabase redis)
 
     public abstract Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries);
 
-    /// <summary>Removes any data that belongs to a job other than its entry and <see cref="SourceJob.Keys"/>.</summary>
+    /// <summary>
+    /// Removes a job's additional data from Redis, that is, anything other than its entry in <c>collection</c> and the keys in
+    /// <see cref="SourceJob.Keys"/>.
+    /// </summary>
     public virtual void Remove(ITransaction transaction, RedisCollection collection, SourceJob found) { }
 
     /// <summary>Converts one entry. An entry that cannot be parsed is left in Redis and reported.</summary>

@@ -35,17 +35,20 @@ public sealed class LeaseParameters
     /// </summary>
     public IReadOnlyList<TokenBatch> Finish { get; init; } = [];
 
-    /// <summary>The idempotency key. If it is set, all queues must belong to one shard.</summary>
+    /// <summary>
+    /// The request's idempotency key. If it is set, all queues that the request leases from must belong to one shard.
+    /// </summary>
     public IdempotencyKey? Key { get; init; }
 
     /// <summary>
-    /// The request's idempotency key, paired with a hash of only the acks, nacks and reschedules in <see cref="Finish"/> instead
-    /// of the whole request body.
+    /// The idempotency key for the acks, nacks and reschedules that accompany the lease request (<see cref="Finish"/>). It is the
+    /// request's own key, paired with a hash of only those items instead of the whole request body.
     /// </summary>
     public IdempotencyKey? FinishKey { get; init; }
 
     /// <summary>
-    /// Splits the ordered list of queues wherever the shard changes, and builds one lease command for each part.
+    /// Splits the request's ordered list of queues into runs of consecutive queues that belong to the same shard, and builds one
+    /// lease command for each run.
     /// </summary>
     internal List<LeaseSegment> Segments(int shards, WeightedQueueSelector selector)
     {

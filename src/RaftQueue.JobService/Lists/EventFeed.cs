@@ -109,8 +109,8 @@ public sealed class EventFeed(Node node, byte[] queue)
         public void ResumeFrom(EventPosition position) => (Position, _isResumed) = (position, true);
 
         /// <summary>
-        /// If the last read returned all available events, moves the feed's position to the end of the last log entry that was
-        /// applied at the time of that read. Called after those events were sent.
+        /// Moves the feed's position to the end of the last log entry that had been applied when events were last read. Does
+        /// nothing if that read may have left events unread. Call this after sending the events to the client.
         /// </summary>
         public void Advance()
         {

@@ -22,7 +22,8 @@ public sealed class JobLists(Node node) : IDisposable
     public void Dispose() => _search.Dispose();
 
     /// <summary>
-    /// Waits until the local state satisfies the requested consistency. The pages are then read from the local state.
+    /// Waits until this node's state is current enough for the requested read consistency. The pages of the job listing are then
+    /// read from that state.
     /// </summary>
     public Task<ReadOutcome[]> CatchUpAsync(JobQuery query, ReadConsistency consistency) =>
         Task.WhenAll(

@@ -3,6 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.JobService;
 
 /// <summary>A page of a job listing.</summary>
-/// <param name="Parts">Runs of jobs from one shard each, encoded as consecutive <see cref="Jobs.Views.JobView"/> values.</param>
+/// <param name="Parts">
+/// The jobs, in parts that each come from one shard and are encoded as consecutive <see cref="Jobs.Views.JobView"/> values.
+/// </param>
 /// <param name="Next">The position after which the next page starts, or null on the last page.</param>
 public sealed record JobPage(IReadOnlyList<(ShardId Shard, ReadOnlyMemory<byte> Jobs)> Parts, JobPosition? Next);

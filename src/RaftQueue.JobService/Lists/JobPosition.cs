@@ -13,8 +13,9 @@ public readonly record struct JobPosition(ShardId Shard, ListedJob Job)
     public static JobPosition End { get; } = new(new ShardId(ushort.MaxValue), new ListedJob(long.MaxValue, ulong.MaxValue, 0));
 
     /// <summary>
-    /// Converts this cross-shard listing position into a bound for searching one shard. Jobs are ordered by creation time, shard
-    /// and sequence number, so for another shard the bound lies before or after all of its jobs with the same creation time.
+    /// Converts this position in a listing of all shards into the position from which to search one shard. Jobs are ordered by
+    /// creation time, then shard, then sequence number. If <c>shard</c> is not this position's shard, the result therefore lies
+    /// before or after all of that shard's jobs with the same creation time.
     /// </summary>
     public ListedJob In(ShardId shard) =>
         Job with

@@ -47,7 +47,9 @@ internal sealed class JobSearch(Node node) : IDisposable
         return found;
     }
 
-    /// <summary>Caches the remaining matches for the page that starts after the given cursor.</summary>
+    /// <summary>
+    /// Caches the search matches that follow <c>cursor</c>, so that the next page of the job listing needs no new scan.
+    /// </summary>
     public void Cache(byte[] filter, JobListCursor cursor, FoundJobs rest) =>
         _cache.Set(
             KeyOf(filter, cursor),

@@ -14,8 +14,8 @@ namespace RaftQueue.JobService;
 public sealed class NamedRows(NamedRows.WriteRows writeRows)
 {
     /// <summary>
-    /// The approximate maximum size of a page, which is needed because individual rows can be large. The row that crosses this
-    /// size is the last one included.
+    /// The approximate maximum size of one page of a listing. A size limit is needed because individual rows can be large. The
+    /// row that crosses this size is the last one included.
     /// </summary>
     private const int PageBytes = 512 * 1024;
 

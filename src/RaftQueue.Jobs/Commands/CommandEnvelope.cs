@@ -16,7 +16,7 @@ public ref struct CommandEnvelope
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
-    /// <summary>Starts a body with the given number of fields, and writes this envelope as the first.</summary>
+    /// <summary>Starts a command body with the given number of fields, and writes this envelope as its first field.</summary>
     internal readonly void WriteStart(in MessagePackWriter writer, int fields)
     {
         writer.WriteArrayHeader(fields);
@@ -47,7 +47,10 @@ public ref struct CommandEnvelope
         return reader.TryReadArray(fields) && TryRead(ref reader, out envelope);
     }
 
-    /// <summary>Reads only the envelope of a body.</summary>
+    /// <summary>
+    /// Reads only the envelope at the start of a command body, which holds the hashes of the idempotency key and of the request,
+    /// if there is a key.
+    /// </summary>
     internal static bool TryRead(ReadOnlySpan<byte> body, out CommandEnvelope envelope)
     {
         var reader = new MessagePackReader(body);

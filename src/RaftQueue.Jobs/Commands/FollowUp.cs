@@ -10,7 +10,9 @@ public ref struct FollowUp
     public ReadOnlySpan<byte> Queue;
     public JobSpec Job;
 
-    /// <summary>Writes everything except the job, which the caller must write next.</summary>
+    /// <summary>
+    /// Writes the start of an encoded follow-up: the array header and the queue name. The caller must write the job next.
+    /// </summary>
     public static void WriteStart(in MessagePackWriter writer, ReadOnlySpan<byte> queue)
     {
         writer.WriteArrayHeader(FieldCount);

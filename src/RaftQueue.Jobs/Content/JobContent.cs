@@ -91,7 +91,10 @@ public static class JobContent
         return End(into, start);
     }
 
-    /// <summary>Writes the content. Unless <paramref name="withLists"/> is true, only its string fields are included.</summary>
+    /// <summary>
+    /// Writes a job's encoded descriptive fields, such as its type, tags and headers. Unless <paramref name="withLists"/> is
+    /// true, only the fields that are single strings are included.
+    /// </summary>
     internal static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> content, bool withLists)
     {
         if (withLists || content.IsEmpty)

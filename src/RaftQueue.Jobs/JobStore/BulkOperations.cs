@@ -66,7 +66,10 @@ internal sealed class BulkOperations(
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
-    /// <summary>Performs this entry's share of the running operations. Called after all other work of the entry.</summary>
+    /// <summary>
+    /// Advances the running purges, redrives and bulk changes by the amount of work allowed for one log entry. Called after all
+    /// other work of the entry.
+    /// </summary>
     public void Advance()
     {
         int points = _state.Settings.OperationJobsPerEntry * JobPoints;
@@ -163,8 +166,8 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>
-    /// Applies the operation to the next job that it selected, or drops the job from the selection if it no longer qualifies.
-    /// Returns the cost in points (see <see cref="JobPoints"/>).
+    /// Applies the bulk operation to the next job that it selected, or drops the job from the selection if it no longer
+    /// qualifies. Returns the cost in points, the unit of each log entry's work budget (see <see cref="JobPoints"/>).
     /// </summary>
     private int Process(RunningOperation operation, in JobSelection.Entry next, int pointsLeft)
     {
@@ -178,8 +181,8 @@ internal sealed class BulkOperations(
         _entry.Output.OperationSteps?.Add((operation.Record.Number, next.Sequence));
         QueueState queue = _queues.At(job.Queue);
 
-        // First apply any accepted purge or cancel to the job, because it takes precedence over other operations. If this
-        // operation is itself a purge or cancel, nothing else remains to do.
+        // A pending purge or bulk cancel takes precedence over other operations, so apply it to the job first. If the current
+        // operation is itself a purge or cancel, that already completes its work on this job.
         bool exists = current.TrySettleClaims(queue, next.Slot, ref job);
         if (operation.Record.ClaimsJobs && exists)
             return JobPoints;
@@ -192,9 +195,9 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>
-    /// Moves, retries or deletes a selected job, and returns whether it changed. For a move, the job only needs to be in a
-    /// movable state, even if it has become due since it was selected. For a retry or deletion it must still match the filter,
-    /// because it may have run again.
+    /// Moves, retries or deletes a job that the bulk operation selected earlier, and returns whether the job changed. For a move,
+    /// the job only needs to be in a movable state, even if it has become due since it was selected. For a retry or deletion it
+    /// must still match the operation's filter, because it may have run again.
     /// </summary>
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
@@ -213,8 +216,8 @@ internal sealed class BulkOperations(
     {
         if (!moved.TryMove(queue, slot, ref job, operation.Target))
             return false;
-        // A move to another shard ends by sending a message, which takes the latest sequence number. Record it, because the
-        // operation is only reported as done once that message is delivered.
+        // When jobs are moved to another shard, the last step is a message to that shard. Record the latest sequence number,
+        // which that message took, because the operation is only reported as done once the message is delivered.
         if (!_state.IsOwn(operation.Target))
             operation.Record.LastMessage = _state.Root.LastSequence;
         return true;

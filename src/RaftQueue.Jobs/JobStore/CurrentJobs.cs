@@ -5,16 +5,16 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Provides jobs as of the entry's timestamp, even if timers and purges have not reached them yet. Overdue transitions are
-/// applied when a command accesses the job.
+/// Provides jobs in the state that they should have at the current log entry's timestamp. If a timer or a purge is overdue for a
+/// job, its effect is applied when a command accesses the job.
 /// </summary>
 internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLifecycle lifecycle, ReadAhead readAhead)
     : JobStorePart(state)
 {
     /// <summary>
-    /// Whether more timers are due than this entry may fire. Only then can a command encounter a job with an overdue transition,
-    /// such as an expired lease. <see cref="Settle"/> then applies the transition immediately, so that the result depends on the
-    /// timestamp and not on timer progress.
+    /// Whether more timers are due than the current log entry is allowed to fire. Only then can a command encounter a job with an
+    /// overdue state change, such as an expired lease. <see cref="Settle"/> then applies that change immediately, so that the
+    /// command's result depends only on the entry's timestamp and not on which timers have fired.
     /// </summary>
     public bool IsBehind => _entry.TimersLeft == 0 && _timers.NextMs <= _entry.Now;
 
@@ -63,7 +63,10 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         return job.Sequence != 0 && !job.Has(JobFlags.Ghost);
     }
 
-    /// <summary>Whether an accepted purge, queue deletion or bulk cancel has yet to process the job.</summary>
+    /// <summary>
+    /// Returns whether a purge, queue deletion or bulk cancel applies to the job but has not reached it yet. These operations
+    /// take effect when they are accepted, so such a job must not be leased.
+    /// </summary>
     public bool IsClaimed(QueueState queue, long slot, in JobRecord job) =>
         queue.IsDeleted || (_operations.AnyRunning && _operations.ClaimOn(slot, job) is not null);
 
@@ -122,7 +125,8 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         if (!job.Has(JobFlags.Ghost) && IsClaimed(queue, slot, job))
         {
             TrySettleClaims(queue, slot, ref job);
-            // A key with a uniqueness window stays held even after its job is deleted.
+            // Look up the unique key again. A key that is reserved for a fixed time window stays reserved even if its job has
+            // just been deleted.
             slot = _keys.Find(queue.Page.Value, key);
             if (slot != 0)
                 job = _jobs.Load(slot);

@@ -92,7 +92,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
 
     /// <summary>
     /// Creates the dead job's copy in the dead-letter queue. Returns false if a queue or storage limit prevents it. The copy does
-    /// not hold its unique key, so it is never treated as a duplicate.
+    /// not take the job's unique key in that queue, so it is never rejected as a duplicate.
     /// </summary>
     private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference target)
     {
@@ -126,8 +126,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     }
 
     /// <summary>
-    /// Copies the attempt history. The times are clamped, because the other shard's clock may be ahead and the next attempt must
-    /// start after these.
+    /// Copies the attempt history of a dead job. Its times are capped at the current time, because the clock of the shard where
+    /// the job died may be ahead, and the next attempt must not start before the copied ones.
     /// </summary>
     private BlobRef CopyAttempts(scoped in DeadLetterCommand letter, int district)
     {

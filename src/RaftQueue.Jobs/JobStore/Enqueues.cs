@@ -278,8 +278,8 @@ internal sealed class Enqueues(
     }
 
     /// <summary>
-    /// Creates the copy of a dead-lettered or moved job and returns its slot. The copy displays the original's unique key but
-    /// never holds it, even after a retry.
+    /// Creates the copy of a dead-lettered or moved job in its target queue, and returns the copy's storage slot. Reads show the
+    /// original's unique key on the copy, but the copy never makes another job a duplicate, even after a retry.
     /// </summary>
     public long CreateCopy(QueueState queue, scoped JobSpec spec)
     {
@@ -349,8 +349,8 @@ internal sealed class Enqueues(
             return slot;
         if (!spec.Error.IsEmpty)
             job.Run = RecordImportedError(spec.Error, district);
-        // If a later job in this command depends on this one, keep this job out of the dead-letter queue, so that the dependency
-        // can still be resolved.
+        // This job is enqueued already finished. If a later job in this command depends on it, keep it out of the dead-letter
+        // queue, so that the dependency can still be resolved.
         if (_referenced.Contains(_earlier.Count))
             dependents.Hold(id, durationMs: 0);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);

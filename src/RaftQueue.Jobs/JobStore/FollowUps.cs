@@ -118,7 +118,10 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         return enqueues.Add(queue, ref followUp.Job);
     }
 
-    /// <summary>Sends one message to each other shard. Delays count from now, regardless of how long delivery takes.</summary>
+    /// <summary>
+    /// Sends the follow-up jobs whose queues belong to other shards, in one message per shard. Their delays count from now,
+    /// regardless of how long delivery takes.
+    /// </summary>
     private void Send(ReadOnlySpan<byte> followUps)
     {
         var shards = new SortedSet<ushort>();

@@ -30,7 +30,8 @@ internal sealed class JobCommands(
             else
                 lifecycle.TryCancel(queue, command.Slot, ref job);
         }
-        // A blocked job needs no retry: retrying its dependency may already have revived it.
+        // Retrying the job's dependency may already have returned this job to the blocked state, in which case it needs no retry
+        // of its own.
         else if (job.State != JobState.Blocked)
         {
             if (!job.State.IsFinished())
@@ -48,8 +49,8 @@ internal sealed class JobCommands(
     }
 
     /// <summary>
-    /// Marks a job that was cancelled along with its dependency as explicitly cancelled, so that retrying the dependency no
-    /// longer revives it.
+    /// Marks a job that was cancelled because of its dependency as explicitly cancelled, so that retrying the dependency no
+    /// longer revives the job.
     /// </summary>
     private void ConfirmCancellation(long slot, ref JobRecord job)
     {
@@ -59,10 +60,10 @@ internal sealed class JobCommands(
     }
 
     /// <summary>
-    /// Restarts a finished job with its attempt count reset. The retry is rejected if another job holds the unique key that this
-    /// job must reacquire (a key held until the job finishes, or until its first lease if it never had one). It is also rejected
-    /// if the job has moved or is moving, which would run its work twice, or if a dependency is lost. The job is blocked while a
-    /// dependency is unmet.
+    /// Restarts a finished job with its attempt count reset. The retry is rejected if the job must reacquire its unique key and
+    /// another job holds it. This applies to a key that is held until the job finishes, and to one that is held until the first
+    /// lease if the job was never leased. The retry is also rejected if the job has moved or is moving to another queue, which
+    /// would run its work twice, or if a dependency can never be met. The job is blocked while a dependency is unmet.
     /// </summary>
     public ResultCode TryRetry(QueueState queue, long slot, ulong sequence)
     {
@@ -92,7 +93,8 @@ internal sealed class JobCommands(
         JobLifecycle.InvalidateExpiredToken(ref job);
         job.Attempt = 0;
         job.Version++;
-        // A job that only ended because of a dependency still waits for its own due time.
+        // A retried job is due immediately. The exception is a job that ended only because of a dependency: it keeps its original
+        // due time if that is still in the future.
         job.RunAt = job.EndedByDependency ? Math.Max(job.RunAt, _entry.Now) : _entry.Now;
         job.Reason = JobReason.None;
         job.Clear(JobFlags.Started | JobFlags.CancelRequested);
@@ -165,7 +167,10 @@ internal sealed class JobCommands(
         _jobs.SetRare(ref job, rare, district);
     }
 
-    /// <summary>Makes the job wait for the given time like a new job, replacing any backoff. Saves the job.</summary>
+    /// <summary>
+    /// Gives the job a new priority and due time, which replaces any retry backoff, and makes it wait for that time like a new
+    /// job. Saves the job.
+    /// </summary>
     private void ChangeSchedule(QueueState queue, long slot, ref JobRecord job, int priority, long runAt)
     {
         states.Leave(queue, slot, ref job);
@@ -175,8 +180,8 @@ internal sealed class JobCommands(
         job.Priority = (byte)priority;
         job.RunAt = runAt;
         if (job.LastEnd == LeaseEnd.Expiry)
-            // After a lease has expired, `Time` holds the due time to restore if the worker sends a late release. Update it, so
-            // that such a release keeps the new due time.
+            // After a lease has expired, `Time` holds the due time that is restored if the worker still releases the job. Update
+            // it too, so that a late release does not undo the new due time.
             job.Time = runAt;
         if (!job.Has(JobFlags.Started))
             states.ArmExpiry(slot, ref job, _jobs.Rare(job).ExpireAfterMs);

@@ -12,8 +12,8 @@ internal static class JobCopies
         state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
 
     /// <summary>
-    /// Returns what the job's producer set, except for its due time and expiry. The spans are valid until the next call of
-    /// <see cref="JobTable.Rare"/>.
+    /// Returns the payload and options that the producer gave the job, except for its due time and expiry. The spans are valid
+    /// until the next call of <see cref="JobTable.Rare"/>.
     /// </summary>
     public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
     {

@@ -95,7 +95,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     private bool IsOverBudget(scoped in Search search) => search.Examined > MaxIndexedJobs || IsSlow(search);
 
-    /// <summary>Loads and returns a job, and writes it to the output if it matches.</summary>
+    /// <summary>
+    /// Loads and returns a job's record. If the job matches the search, also appends its position to the search results.
+    /// </summary>
     private JobRecord Examine(scoped ref Search search, QueueState? queue, long slot)
     {
         search.Examined++;
@@ -118,8 +120,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
 
     /// <summary>
-    /// Estimates whether the search has few enough candidates for <see cref="ScanIndexes"/>, which avoids a scan of all job
-    /// records. Also returns true if the estimate itself used up the step's disk reads.
+    /// Estimates whether the search has few enough candidate jobs for <see cref="ScanIndexes"/>, which avoids a scan of all job
+    /// records. Also returns true if the estimate itself reached the limit on disk reads for one search step.
     /// </summary>
     private bool CanUseIndexes(scoped in Search search, QueueState? queue)
     {
@@ -224,8 +226,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         };
 
     /// <summary>
-    /// Estimates the number of jobs in <c>stage</c>, one of a queue's per-state lists or trees. Ready jobs are spread over
-    /// several of these but share one counter, so all of them are counted under <c>OperationStage.Returned</c>.
+    /// Estimates the number of jobs in <c>stage</c>, which identifies one of the lists or trees that hold a queue's jobs by
+    /// state. Ready jobs are spread over several stages but share one counter, so they are all reported for
+    /// <c>OperationStage.Returned</c>, and the other ready stages report 0.
     /// </summary>
     private static long CountOf(QueueState queue, OperationStage stage) =>
         stage switch

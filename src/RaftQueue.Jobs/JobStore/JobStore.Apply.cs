@@ -10,14 +10,14 @@ namespace RaftQueue.Jobs;
 /// <summary>Applies entries and commands: timestamps, request numbers, idempotency keys, results and the state hash.</summary>
 public sealed partial class JobStore
 {
-    // The state of the current command.
+    // These fields describe the command that is being applied.
     private bool _keyed;
     private LogIndex? _replayOf;
     private bool _isLocal;
     private bool _wasGranted; // An earlier copy of this lease request, which has an idempotency key, received jobs.
 
-    // Whether the stored result of a repeated idempotency key is left out of the output, because no client on this node is
-    // waiting for it or the output is already too large.
+    // Whether the stored result for a repeated idempotency key is left out of the apply output, because no client on this node is
+    // waiting for that result or the output is already too large.
     private bool _isWithheld;
 
     /// <summary>
@@ -92,8 +92,9 @@ public sealed partial class JobStore
                 or CommandType.Checkpoint
                 or CommandType.ScheduleTimes
                 or CommandType.Delivered;
-        // Duplicates are detected by request number, except for lease requests, which may wait for longer than those numbers are
-        // remembered. The node that proposed a lease request revokes a duplicate grant instead.
+        // Duplicate commands are detected by request number. Lease requests are exempt, because they may wait for longer than
+        // those numbers are remembered. If a duplicate lease request is granted jobs, the node that proposed it revokes those
+        // leases.
         bool numbered = !isInternal && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         bool local = !frame.Origin.IsNone && frame.RequestNumber != 0 && frame.Origin == _entry.Output.Local;
         _queues.TrimSettings();
@@ -120,8 +121,8 @@ public sealed partial class JobStore
         _entry.Output.Codes.Add(code);
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
-        // If the result was left out to limit the output size, the outcome is reported as unknown. The request is then retried
-        // and receives its result, including any leased jobs.
+        // If the result was left out to limit the size of this entry's output, report the outcome as unknown. The caller then
+        // retries the request, and the retry receives the result, including any leased jobs.
         if (local)
             Render(type, frame.RequestNumber, _isWithheld ? ResultCode.DuplicateRequest : code);
     }
@@ -246,9 +247,9 @@ public sealed partial class JobStore
     }
 
     /// <summary>
-    /// Returns true if the idempotency key determines the result: a replay, a conflict, or a full key table. Otherwise the
-    /// command runs, and every node renders its result because the result becomes part of the state. A full table never blocks
-    /// commands that finish work or that come from another shard.
+    /// Returns true if the idempotency key alone determines the result: the request is a repeat, the key was used with a
+    /// different body, or the key table is full. Otherwise the command runs, and every node encodes its result, because the
+    /// result is stored with the key. A full table never blocks commands that finish work or that come from another shard.
     /// </summary>
     private bool IsDecidedByKey(CommandType type, in CommandEnvelope envelope, out ResultCode code)
     {
@@ -293,8 +294,8 @@ public sealed partial class JobStore
         _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 
     /// <summary>
-    /// Responds to a repeated idempotency key with the stored result. For a lease request no result is copied, because the caller
-    /// has already collected the leases that are still active.
+    /// Responds to a request that repeats an idempotency key with the stored result. For a lease request nothing is copied here,
+    /// because the calling code has already collected the original request's leases that are still active.
     /// </summary>
     private void Replay(in IdempotencyRecord record)
     {
@@ -307,12 +308,13 @@ public sealed partial class JobStore
     }
 
     /// <summary>
-    /// Stores the result of an accepted command. For a lease, only the grants are stored, because a replay returns the jobs'
-    /// current state.
+    /// Stores an accepted command's result under its idempotency key, for repeated requests. For a lease request, only the
+    /// granted leases are stored, because a repeated request returns the jobs' current state.
     /// </summary>
     private void StoreResult(in CommandEnvelope envelope, CommandType type)
     {
-        // Commands that finish jobs use at most half of the table, because they are idempotent even without a key.
+        // Commands that finish jobs are safe to repeat even without an idempotency key, so their keys are stored only while the
+        // key table is less than half full.
         if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2)
             return;
         if (_idempotency.Count >= Settings.MaxIdempotencyKeys && CanEvictOldestKey)

@@ -14,7 +14,8 @@ public sealed partial class JobStore
 
     /// <summary>
     /// Returns whether a lease command must be proposed at <paramref name="nowMs"/> (Unix ms), even if no job can be leased. A
-    /// job that needs permits from several limits keeps its right to reserve them only while lease commands renew that right.
+    /// job that needs permits from several limits may reserve them as they become free, but that right expires unless lease
+    /// commands keep renewing it.
     /// </summary>
     public bool IsReservationRenewalDue(ReadOnlySpan<byte> queueName, long nowMs) =>
         _queues.Find(queueName) is { } queue

@@ -6,20 +6,27 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Handles the first entry of a cluster that was restored from a backup. The original cluster kept running, and others may have
-/// been restored from the same backup, so no id or number that any of them has issued since may be issued again.
+/// Handles the first log entry of a cluster that was restored from a backup. The original cluster, or another one restored from
+/// the same backup, may have issued more ids and numbers since the backup. The restored cluster skips ahead so that it reuses
+/// none of them.
 /// </summary>
 public sealed partial class JobStore
 {
-    /// <summary>How far a restore advances the log index: more entries than a cluster writes in a century.</summary>
+    /// <summary>
+    /// The amount by which restoring a backup advances the log index. It is more entries than a cluster writes in a century, so
+    /// indexes of the original cluster are never reused.
+    /// </summary>
     private const long IndexGap = 1L << 40;
 
-    /// <summary>How far a restore advances job versions: more versions than a job can ever have.</summary>
+    /// <summary>
+    /// The amount by which restoring a backup increases all job versions. It exceeds any version that a job can reach, so
+    /// versions issued by the original cluster are never reused.
+    /// </summary>
     private const long VersionGap = 1L << 32;
 
     /// <summary>
-    /// How far a restore advances job sequences and fencing tokens per millisecond since the backup: more than a shard can issue
-    /// in that time.
+    /// How far a restore advances the counters for job sequence numbers and fencing tokens, per millisecond since the backup. A
+    /// shard cannot issue numbers this fast, so none that the original cluster issued is reused.
     /// </summary>
     private const ulong NumbersPerMs = 1_000;
 
@@ -39,8 +46,9 @@ public sealed partial class JobStore
         new(MemoryMarshal.Read<RootPage>(rootPage).Delivery.LastExchangeIndex);
 
     /// <summary>
-    /// Called once on a restored state, before a new log starts after it. Advances the log index, which also forms event ids, and
-    /// the job versions beyond anything that a cluster continuing from an earlier state can reach.
+    /// Advances the log index, from which event ids are formed, and the job versions by a large gap after a restore from a
+    /// backup. The restored cluster then cannot reuse numbers that the original cluster issued after the backup. Called once,
+    /// before the new log starts.
     /// </summary>
     public void SkipNumbersAfterRestore()
     {
@@ -60,21 +68,22 @@ public sealed partial class JobStore
         Root.LastFence += gap;
         _operations.SkipNumbers(gap);
         Root.Delivery.UntilMs = 0;
-        // Keep idempotency keys from aging between the backup and the restore. A backup may hold a message both as received by
-        // one shard and as pending in another, so the receiver must still detect the duplicate.
+        // Do not count the time between the backup and the restore toward the expiry of idempotency keys. The backup may show a
+        // message as already received by one shard but still pending in the sender, which will resend it, so the receiver needs
+        // the key to detect the duplicate.
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         ExpireAllLeases();
         // Start a checkpoint now, because no node has one that contains the restored cluster's membership.
         _entry.Output.CheckpointStarted = true;
-        // Keep retaining job outcomes for other shards: their subscriptions may be pending in the backup and could not be
-        // delivered until now.
+        // Extend the retention of job outcomes that jobs in other shards are about to depend on. The backup may contain those
+        // shards' subscription messages, which could not be delivered until now.
         _state.Dependencies.RenewHolds(_entry.Now + JobLimits.DependencyHoldMs);
     }
 
     /// <summary>
-    /// Expires all leases, because their holders worked for another cluster. The timers then process them as usual, a batch per
-    /// entry.
+    /// Expires all leases after a restore, because their workers belong to the cluster from which the backup was taken. The lease
+    /// timers then handle the expiries as usual, a batch per log entry.
     /// </summary>
     private void ExpireAllLeases()
     {

@@ -116,7 +116,9 @@ public sealed partial class JobStore : IDisposable
     /// </summary>
     public bool HasDueWork => NextDueMs <= LastTimestampMs;
 
-    /// <summary>The number of job records, including those that only remain to hold a unique key.</summary>
+    /// <summary>
+    /// The number of job records, including those of removed jobs that are kept only because their unique key is still reserved.
+    /// </summary>
     public long JobCount => _jobs.Count;
 
     public long IdempotencyKeyCount => _idempotency.Count;
@@ -190,8 +192,9 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. No result
-    /// is omitted: the page is shorter instead. Returns false, and writes nothing, if there is no such job.
+    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. If the
+    /// dependencies' results are too large, the page has fewer rows rather than omitting a result. Returns false, and writes
+    /// nothing, if there is no such job.
     /// </summary>
     public bool TryWriteDependencies(in JobId id, int first, int maxRows, in MessagePackWriter writer)
     {
@@ -249,7 +252,10 @@ public sealed partial class JobStore : IDisposable
     /// <inheritdoc cref="JobGroups.GroupNumber"/>
     public long GroupNumber(ReadOnlySpan<byte> group) => _states.Groups.GroupNumber(group);
 
-    /// <summary>Returns whether a request with this idempotency key would now be replayed or rejected as a conflict.</summary>
+    /// <summary>
+    /// Returns whether the idempotency key is still remembered, so that a request with it would get the original result or be
+    /// rejected as a conflict.
+    /// </summary>
     public bool HasIdempotencyKey(scoped in CommandEnvelope envelope) =>
         envelope.HasKey
         && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record)
@@ -272,8 +278,8 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Writes a purge, redrive or bulk change as a <see cref="Views.OperationView"/>. Returns false, and writes nothing, if there
-    /// is none.
+    /// Writes the progress of a purge, redrive or bulk change as a <see cref="Views.OperationView"/>. Returns false, and writes
+    /// nothing, if no operation has this id.
     /// </summary>
     public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
     {
@@ -308,7 +314,8 @@ public sealed partial class JobStore : IDisposable
     public bool WaitsWhenFull(ReadOnlySpan<byte> queueName) => _queues.WaitsWhenFull(queueName);
 
     /// <summary>
-    /// Returns the number of new jobs that the queue can accept, which is unlimited if enqueues do not wait for capacity.
+    /// For a queue with <c>onFull: wait</c>, returns how many more jobs fit before enqueues must wait. For any other queue,
+    /// returns <c>long.MaxValue</c>.
     /// </summary>
     public long FreeCapacity(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { Settings: { WaitsWhenFull: true, MaxJobs: { } maxJobs } } queue

@@ -94,8 +94,8 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// Returns the slot of the next ready job, or 0 if there is none. It is either the first job with limits that may start, or
-    /// the first job without limits.
+    /// Returns the slot of the next ready job to lease, or 0 if there is none. The candidates are the first job whose rate and
+    /// concurrency limits allow it to start, and the first job that has no such limits.
     /// </summary>
     private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
@@ -136,7 +136,8 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// Grants the next job, or ends it if it has expired. Returns false if the request can get no more jobs from this queue.
+    /// Leases the job in <c>slot</c> to the request, or ends the job if it has expired or a pending purge or bulk cancel covers
+    /// it. Returns false if the request can get no more jobs from this queue.
     /// </summary>
     private bool TryGrant(QueueState queue, long slot, scoped in LeaseCommand command, scoped ref LeaseBudget budget)
     {
@@ -151,12 +152,15 @@ internal sealed class LeaseRequests(
         return true;
     }
 
-    /// <summary>Returns whether the job expired without being leased, and its timer has not fired yet.</summary>
+    /// <summary>
+    /// Returns whether the job has passed its expiry time without being leased. This can happen before the timer that expires the
+    /// job has fired.
+    /// </summary>
     private bool IsExpired(in JobRecord job) => job.Has(JobFlags.Expires) && job.Time <= _entry.Now;
 
     /// <summary>
-    /// Ends a job that must not be leased, because it has expired or an accepted purge or bulk cancel has yet to process it.
-    /// Returns false if the lease request has used up its budget for such work.
+    /// Ends a job instead of leasing it, because the job has expired or because a running purge or bulk cancel covers it but has
+    /// not reached it yet. Returns false if the lease request has used up its budget for such work.
     /// </summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
@@ -172,8 +176,8 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// Makes due jobs ready if the entry's timer budget ran out before reaching them, in order of due time and within the
-    /// request's budget.
+    /// Makes the queue's overdue jobs ready, earliest first, up to a limit per lease request. This is needed because each log
+    /// entry fires only a limited number of timers, and may not have reached these jobs.
     /// </summary>
     private void CatchUp(QueueState queue, scoped ref LeaseBudget budget)
     {
@@ -202,7 +206,8 @@ internal sealed class LeaseRequests(
             || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry)
         )
         {
-            // Smaller jobs in later queues must not overtake this job.
+            // This job exceeds the remaining size budget. Grant no more jobs, so that smaller jobs in the request's other queues
+            // do not overtake it.
             budget.Jobs = 0;
             return false;
         }
@@ -252,8 +257,8 @@ internal sealed class LeaseRequests(
     }
 
     /// <summary>
-    /// For a repeated lease request, adds to <c>Granted</c> the leases that the original request received and that are still
-    /// active. Returns whether there are any. The response shows those jobs in their current state.
+    /// For a retried lease request, adds to <c>Granted</c> those leases of the original request that are still active, and
+    /// returns whether there are any. The response shows the leased jobs in their current state.
     /// </summary>
     public bool HasActiveGrants(in IdempotencyRecord record)
     {

@@ -49,8 +49,8 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Writes up to <paramref name="limit"/> limits after a name, in ordinal order, and returns their number. Stops after the one
-    /// that reaches <paramref name="maxBytes"/>.
+    /// Writes up to <paramref name="limit"/> named limits whose names sort after <c>afterName</c>, in ordinal order, and returns
+    /// how many it wrote. Stops early once the output reaches <paramref name="maxBytes"/>.
     /// </summary>
     public int Write(ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into)
     {

@@ -55,8 +55,8 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     }
 
     /// <summary>
-    /// Creates a job that another shard has moved here, and returns a reference to it as the result. To preserve their order, the
-    /// command is rejected until the previous moved job from that shard has arrived; the sender retries both.
+    /// Creates a job that another shard has moved here, and returns a reference to the new job as the result. To keep moved jobs
+    /// in order, the command is rejected until the previous job from that shard has arrived. The sender then retries both jobs.
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
@@ -71,7 +71,10 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         return ResultCode.Ok;
     }
 
-    /// <summary>Records in a moved job which new job replaces it.</summary>
+    /// <summary>
+    /// Completes the move of a job to another queue by storing a reference to the new job, <c>target</c>, in the original job.
+    /// Does nothing if the original has been removed.
+    /// </summary>
     public void CompleteDelivery(long slot, ulong sequence, scoped in JobReference target)
     {
         if (!_jobs.TryLoad(slot, sequence, out JobRecord job) || job.Has(JobFlags.Ghost))

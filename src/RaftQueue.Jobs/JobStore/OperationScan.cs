@@ -16,17 +16,18 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     private const int InspectionPoints = 4;
 
     /// <summary>
-    /// The cost, in points of the operation's work budget, of adding a job to the selection. The insert touches a random page, so
-    /// it costs almost as much as processing the job.
+    /// The cost of adding a job to the set that a bulk operation will process, in points of the operation's work budget. The
+    /// insert touches a random page, so it costs almost as much as processing the job.
     /// </summary>
     private const int SelectionPoints = 12;
 
     /// <summary>
-    /// Advances the scan by one job or queue and returns the cost in points. Ends the phase after the last queue.
+    /// Advances a bulk operation's scan for matching jobs by one job or queue, and returns the cost in points of the work budget.
+    /// Ends the scan phase after the last queue.
     /// </summary>
     /// <param name="operation">An operation that is scanning.</param>
     /// <param name="filter">The operation's filter.</param>
-    /// <param name="pointsLeft">The remaining budget of this turn, which bounds the read-ahead.</param>
+    /// <param name="pointsLeft">The work budget that remains, which limits how far pages are read ahead.</param>
     public int Step(RunningOperation operation, scoped in JobFilter filter, int pointsLeft)
     {
         ref OperationRecord record = ref operation.Record;

@@ -19,8 +19,9 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
     /// <summary>
-    /// Returns the undelivered messages, oldest first. An unconfirmed message is thus resent before newer ones can evict its
-    /// entry from the receiver's <see cref="Receipts"/>. Must be enumerated before the next entry is applied.
+    /// Returns the undelivered messages to other shards, oldest first. An unconfirmed message is thus resent before newer ones
+    /// can push it out of the receiver's record for detecting duplicates (<see cref="Receipts"/>). Must be enumerated before the
+    /// next log entry is applied.
     /// </summary>
     public IEnumerable<ShardMessage> Messages()
     {
@@ -60,7 +61,10 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         moved.CompleteDelivery(sent.Origin.Id.Slot, sent.Origin.Id.Sequence, target);
     }
 
-    /// <summary>Records in a dead job that its dead letter has been delivered, unless that job has been deleted.</summary>
+    /// <summary>
+    /// Records in a dead job that its copy has arrived in the dead-letter queue as <c>target</c>. Does nothing if the dead job
+    /// has been deleted.
+    /// </summary>
     private void RecordDeadLetter(byte[] content, scoped in JobReference target)
     {
         DeadLetterCommand.ReadRoute(content, out _, out JobId origin);
@@ -71,9 +75,10 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     }
 
     /// <summary>
-    /// Builds the message stored in <paramref name="slot"/>. Messages are sent concurrently and can be lost or reordered, so each
-    /// moved job names the previous undelivered move to the same shard. <paramref name="lastMoves"/> tracks that message's number
-    /// for each shard.
+    /// Builds the message to another shard that is stored in <paramref name="slot"/>. Messages are sent concurrently and can be
+    /// lost or reordered, so a message that moves a job identifies the previous undelivered move to the same shard, which lets
+    /// the receiver preserve their order. <paramref name="lastMoves"/> holds the number of the latest such message for each
+    /// target shard.
     /// </summary>
     private ShardMessage MessageOf(long slot, ulong[] lastMoves)
     {

@@ -77,8 +77,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Adds the page of a job's record. If the page that maps its slot is not in memory, adds that page instead, unless
-    /// <paramref name="mayBlock"/> is true.
+    /// Adds the page that holds a job's record to the prefetch batch. Locating that page requires an index page. If the index
+    /// page is not in memory, it is added instead, unless <c>mayBlock</c> allows reading it immediately.
     /// </summary>
     private void AddRecord(long slot, bool mayBlock)
     {
@@ -133,7 +133,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
                 or CommandType.Revoke;
 
     /// <summary>
-    /// Adds the pages that reschedules touch: each job's position in its queue's tree, and its blobs, which move to other pages.
+    /// Adds to the prefetch batch the pages that a reschedule command touches: for each job, the page for its new due time in the
+    /// queue's tree of scheduled jobs, and the pages of its stored data (blobs), which is moved to other pages.
     /// </summary>
     private void AddDueTimes(ReadOnlySpan<byte> body, ref int remaining)
     {
@@ -157,8 +158,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Prefetches the first jobs of a tree up to a given time, with everything that granting them reads. Returns their number, at
-    /// least 1.
+    /// Prefetches the pages needed to lease the first jobs in <c>tree</c> that are due by <c>until</c>. Returns the number of
+    /// jobs prefetched, or 1 if there were none.
     /// </summary>
     public int Grants(DueTree tree, long until, int maxJobs)
     {
@@ -213,7 +214,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Prefetches the records of up to <paramref name="maxJobs"/> jobs that a scan reaches next, and the blobs that it needs.
+    /// Prefetches the records of the next jobs, at most <paramref name="maxJobs"/>, that a bulk operation will examine as it
+    /// scans the queue. Also prefetches the blobs (separately stored job data) that the operation needs.
     /// </summary>
     public void Scan(QueueState queue, in OperationRecord operation, in JobFilter filter, int maxJobs)
     {
@@ -246,8 +248,8 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Prefetches up to <paramref name="maxJobs"/> jobs that an operation processes next, with everything that changing them
-    /// reads.
+    /// Prefetches up to <paramref name="maxJobs"/> jobs that a bulk operation will process next, along with the other pages that
+    /// must be read in order to change those jobs.
     /// </summary>
     public void Selected(RunningOperation operation, int maxJobs)
     {
@@ -281,7 +283,10 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     private static bool IsForJob(in TreeEntry timer) =>
         Timers.KindOf(timer) is TimerKind.LeaseEnd or TimerKind.Expiry or TimerKind.Retention;
 
-    /// <summary>Adds the pages that are read or freed with a job: the first page of each blob.</summary>
+    /// <summary>
+    /// Adds to the read-ahead the first page of each of a job's blobs (variable-length data such as the payload), because these
+    /// pages are read or freed with the job.
+    /// </summary>
     private void AddBlobs(in JobRecord job, bool payload)
     {
         Add(job.Run);

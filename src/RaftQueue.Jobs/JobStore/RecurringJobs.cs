@@ -113,7 +113,10 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         }
     }
 
-    /// <summary>Applies the run times that the leader computed. An item is ignored if its schedule has changed since.</summary>
+    /// <summary>
+    /// Stores the upcoming run times that the leader computed for recurring schedules. The times of a schedule that has changed
+    /// in the meantime are ignored.
+    /// </summary>
     public ResultCode ApplyTimes(ReadOnlySpan<byte> body)
     {
         var reader = new MessagePackReader(body);

@@ -79,7 +79,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteStringOrNil(heldBackBy);
     }
 
-    /// <summary>Writes the job's dependencies as <see cref="DependencyRow"/>s, followed by its first dependents.</summary>
+    /// <summary>
+    /// Writes the jobs that this job depends on as <see cref="DependencyRow"/>s, followed by a bounded list of the jobs that
+    /// depend on it.
+    /// </summary>
     private void WriteDependencies(
         in MessagePackWriter writer,
         in JobRecord job,

@@ -25,7 +25,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public long GroupOf(in JobRecord job) => GroupNumber(_jobs.Rare(job).Group);
 
     /// <summary>
-    /// Acquires a group slot for a due job, if it needs one. If none is available, blocks the job, saves it and returns false.
+    /// Counts a due job against its group's concurrency limit, unless it has no group or already counts. If the group is at its
+    /// limit or other jobs are waiting for it, blocks the job, saves it and returns false.
     /// </summary>
     public bool TryEnterGroup(QueueState queue, long slot, ref JobRecord job)
     {
@@ -47,7 +48,10 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         return false;
     }
 
-    /// <summary>Returns whether the group has a free slot and an empty wait list.</summary>
+    /// <summary>
+    /// Returns whether another job of the group may start: the group is below its concurrency limit, and none of its jobs is
+    /// waiting.
+    /// </summary>
     public static bool IsOpen(QueueState queue, long group) =>
         queue.Groups.HasCapacity(group, queue.Settings.GroupConcurrency) && queue.Groups.FirstWaiting(group) == 0;
 
@@ -58,8 +62,8 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     }
 
     /// <summary>
-    /// Passes the job's group slot to the next waiting job, because the job has finished or must wait for its turn again. The job
-    /// must not be in any list.
+    /// A group lets only a limited number of its jobs be ready or running at once. This releases the job's place among them and
+    /// admits the group's next waiting job. Called when the job has finished or must wait again. The job must not be in any list.
     /// </summary>
     public void LeaveGroup(QueueState queue, long slot, ref JobRecord job)
     {
@@ -71,7 +75,9 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         TryAdmitNext(queue, group);
     }
 
-    /// <summary>Gives a group slot to the first waiting job. Returns false if no job is waiting or no slot is free.</summary>
+    /// <summary>
+    /// Unblocks the first waiting job of a group. Returns false if no job is waiting or the group is at its concurrency limit.
+    /// </summary>
     public bool TryAdmitNext(QueueState queue, long group)
     {
         long slot = queue.Groups.FirstWaiting(group);
@@ -82,7 +88,10 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         return true;
     }
 
-    /// <summary>Schedules the admission of waiting jobs if a settings change has raised the group concurrency.</summary>
+    /// <summary>
+    /// If a settings change has raised <c>groupConcurrency</c>, sets a timer that unblocks the jobs that are waiting for their
+    /// group.
+    /// </summary>
     public void ScheduleAdmission(QueueState queue, int previousConcurrency)
     {
         if (queue.Settings.GroupConcurrency <= previousConcurrency)
@@ -114,9 +123,10 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     }
 
     /// <summary>
-    /// Finds the earliest job that is scheduled no later than <paramref name="until"/> and is not held back by its group or a
-    /// limit. <paramref name="skipped"/> collects the group of each skipped job, and <paramref name="entry"/> is the last job
-    /// examined. Later jobs of those groups must not overtake the skipped ones.
+    /// Finds the earliest scheduled job that can be leased before it is due. The job must be due no later than
+    /// <paramref name="until"/>, and must not be held back by its group or a limit. <paramref name="skipped"/> collects the group
+    /// of each skipped job, so that later jobs of that group do not overtake it. <paramref name="entry"/> is the last job
+    /// examined.
     /// </summary>
     public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? skipped)
     {

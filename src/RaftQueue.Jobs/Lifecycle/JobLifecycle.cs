@@ -74,8 +74,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Loads the job's attempt history into <c>JobTable.Run</c>, and records that one lease of the lease request's idempotency
-    /// key has ended. The key is removed when its last lease ends.
+    /// Loads the job's attempt history into <c>JobTable.Run</c>. If the lease was requested with an idempotency key, also records
+    /// that one of that request's leases has ended. The key is removed when the last one ends.
     /// </summary>
     public void EndLease(in JobRecord job)
     {
@@ -226,8 +226,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Restores an expired lease whose token arrived before anything else happened to the job, so that the call proceeds as if it
-    /// had been on time. The queue's counters are not rolled back, and a unique key that the job's death released stays released.
+    /// Restores an expired lease when its worker makes a late call, such as an ack, before anything else has happened to the job.
+    /// The call then proceeds as if it had been on time. The queue's counters are not rolled back, and if the expiry made the job
+    /// dead and released its unique key, the key stays released.
     /// </summary>
     public void UndoExpiry(QueueState queue, long slot, ref JobRecord job)
     {
@@ -248,7 +249,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Save(slot, job);
     }
 
-    /// <summary>Invalidates the token of an expired lease, because the job has been changed or restarted.</summary>
+    /// <summary>
+    /// Stops accepting the token of the job's expired lease. A worker may normally still use such a token late, but not after the
+    /// job has been changed or restarted.
+    /// </summary>
     public static void InvalidateExpiredToken(ref JobRecord job)
     {
         if (job.LastEnd == LeaseEnd.Expiry)
@@ -259,7 +263,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void ExpireJob(QueueState queue, long slot, ref JobRecord job) =>
         Finish(queue, slot, ref job, JobState.Dead, JobReason.Expired, runLoaded: false);
 
-    /// <summary>Makes a finished job invisible to readers. Its record is kept for as long as it holds a unique key.</summary>
+    /// <summary>
+    /// Removes a finished job, so that readers no longer see it. If the job still holds a unique key, its record is kept until
+    /// the key is released.
+    /// </summary>
     public void Evict(QueueState queue, long slot, ref JobRecord job)
     {
         if (job.State == JobState.Leased)
@@ -278,7 +285,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Set(JobFlags.Ghost);
         queue.Record.HeldKeys++;
         StateChanges.StopAwaiting(ref job);
-        // Only the record remains, to hold the unique key, and it must not look like a waiting job.
+        // The job is removed, and its record remains only to hold its unique key. Give the record a finished state, so that it is
+        // not mistaken for a waiting job.
         if (!job.State.IsFinished())
             job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);
@@ -289,8 +297,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Detaches a removed job from the dependency graph. The job counts as permanently failed unless it succeeded, and no longer
-    /// retains the results of its dependencies.
+    /// Detaches a removed job from the dependency graph. Jobs that depend on it see it as permanently failed, unless it had
+    /// succeeded. It also gives up its references to its own dependencies, so their results need not be kept for it.
     /// </summary>
     private void Unlink(long slot, in JobRecord job)
     {
@@ -314,7 +322,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         Evict(queue, slot, ref job);
     }
 
-    /// <summary>Cancels a job that has moved to another queue. A dead job keeps its original retention time.</summary>
+    /// <summary>
+    /// Marks a job as cancelled because it has been moved to another queue, and records the job that replaces it. A job that was
+    /// dead is still removed at its original time.
+    /// </summary>
     public void Move(QueueState queue, long slot, ref JobRecord job, scoped in JobReference movedTo)
     {
         if (!job.State.IsFinished())
@@ -372,8 +383,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Evicts the oldest finished job if the queue in which a job finished last retains too many. A timer evicts any further
-    /// excess. Call this only after the finished job has been written to the result.
+    /// If a job has just finished and its queue now retains too many finished jobs, evicts the oldest one. A timer evicts any
+    /// further excess. Call this only after the job that just finished has been written to the command's result.
     /// </summary>
     public void TrimAfterFinish()
     {
@@ -409,9 +420,9 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Sets the state in which a finished job is retained until <paramref name="retainUntil"/>: cancelled if it has moved,
-    /// otherwise dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name, which later
-    /// settings changes do not affect.
+    /// Sets the state in which a finished job is retained until <paramref name="retainUntil"/>: cancelled if the job has moved to
+    /// another queue, otherwise dead. While a move is in flight, <paramref name="movedTo"/> holds only the target queue's name,
+    /// so that later changes to the queue's settings do not change the target.
     /// </summary>
     public void Retain(
         QueueState queue,

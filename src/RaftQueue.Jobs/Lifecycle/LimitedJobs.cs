@@ -21,7 +21,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     private const int MaxHeldBy = 10;
 
-    /// <summary>The maximum number of limits that a query examines for one queue, which bounds its cost.</summary>
+    /// <summary>
+    /// The maximum number of named limits that are examined to find out which ones hold back a queue's jobs. This bounds the cost
+    /// of that check.
+    /// </summary>
     private const int MaxLimitsExamined = 100;
 
     private readonly LimitUses _uses = state.LimitUses;
@@ -102,8 +105,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the slot of the job for which the queue is reserving permits to prevent starvation, if that job can now get all
-    /// its permits. Otherwise returns 0. The job is returned even if lease requests are skipping its wait list.
+    /// Returns the record slot of the job for which the queue is reserving limit permits to prevent starvation, if all the
+    /// permits that it needs are now available. Otherwise returns 0. This finds the job even if lease requests currently skip the
+    /// other jobs that wait for the same limits.
     /// </summary>
     public long NextReserved(QueueState queue) =>
         PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasCapacity(_jobs.Load(slot)) ? slot : 0;
@@ -113,8 +117,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         Math.Max(NextReserved(queue) == 0 ? 0 : 1, Math.Min(queue.Deliverable, QueueWide.ExpectedPermits(queue)));
 
     /// <summary>
-    /// Returns whether each limit of the job and its queue has a free permit. Rates are ignored unless <paramref name="starts"/>
-    /// is true.
+    /// Returns whether every limit that applies to the job, including those of its queue, has a free permit. If <c>starts</c> is
+    /// false, only concurrency limits are checked, not rate limits.
     /// </summary>
     public bool HasCapacity(in JobRecord job, bool starts = true)
     {
@@ -145,8 +149,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the exhausted limits that ready jobs of the queue need: first the queue's own limits, then those with the most
-    /// jobs.
+    /// Returns the exhausted rate and concurrency limits that hold back the queue's ready jobs. Limits that apply to the whole
+    /// queue come first, followed by the others in descending order of their ready jobs.
     /// </summary>
     public List<(byte[] Name, long Jobs)> HeldBy(QueueState queue)
     {
@@ -170,8 +174,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public long? OldestRunAt(QueueState queue)
     {
         long? oldest = null;
-        // Sort keys reflect age only among jobs of the same priority, and jobs that a worker released sort separately from the
-        // rest. So check the first job of each such range.
+        // The ready jobs are sorted into ranges by priority, with separate ranges for jobs that a worker released. Jobs are
+        // ordered by age only within a range, so check the first job of every range.
         for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
@@ -189,7 +193,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now))
         );
 
-    /// <summary>Acquires the job's permits when it is leased, or when its expired lease is restored.</summary>
+    /// <summary>
+    /// Acquires a permit from each of the job's limits. <c>starts</c> is true for a new lease. It is false when an expired lease
+    /// is restored, which counts against concurrency limits but not rate limits.
+    /// </summary>
     public void AcquirePermits(in JobRecord job, bool starts)
     {
         byte[] limits = _state.AllLimitsOf(job);
@@ -218,7 +225,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             _uses.AddRunning(names.Current, -1, _entry.Now);
     }
 
-    /// <summary>Re-evaluates the jobs held back by a limit that may have capacity again, one queue at a time.</summary>
+    /// <summary>
+    /// Handles the timer of a named limit that may have free permits again, by letting lease requests reconsider the jobs that it
+    /// held back. Each call handles one queue.
+    /// </summary>
     public void Reevaluate(in TreeEntry timer)
     {
         LimitUses.Offer offer = _uses.OnTimer(timer, _entry.Now);
@@ -244,7 +254,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the first of the job's own limits that has no permit for its wait list, or an empty span if all have one.
+    /// Returns the name of the first limit set on the job itself, rather than on its queue, that has no free permit. Returns an
+    /// empty span if all have one.
     /// </summary>
     private ReadOnlySpan<byte> FirstExhaustedLimit(in JobRecord job)
     {
@@ -284,8 +295,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
         ReadOnlySpan<byte> full = FirstExhaustedLimit(job);
-        // If the exhausted limit is managed by another shard, keep the list visible to lease requests. A permit is requested from
-        // that shard only when a lease request tries the list.
+        // If the exhausted limit is managed by another shard, let lease requests keep trying the jobs that wait for it, because
+        // only such an attempt requests a permit from that shard.
         if (full.IsEmpty || _uses.HasRemoteHome(full))
             queue.Limited.Open(first);
         else
@@ -300,8 +311,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Removes a wait list from the lists that lease requests try (open), or from those that wait for an exhausted limit (held).
-    /// Called when the list's first job changes or the list is re-evaluated. Returns true if the list was open.
+    /// Unregisters a wait list (the ready jobs that need the same limits) when its first job changes or it is re-evaluated.
+    /// Returns true if the list was open, meaning that lease requests could try it, and false if it was waiting for an exhausted
+    /// limit.
     /// </summary>
     /// <param name="first">The head of the wait list.</param>
     /// <param name="job">Any job with the same limits. The head itself may have unsaved changes.</param>
@@ -324,9 +336,9 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// For each of the job's limits, makes the next wait list that is waiting for that limit available to lease requests, either
-    /// now or once the limit has a free permit. Called after the job's own wait list has been tried, so that the lists are woken
-    /// one at a time.
+    /// For each of the job's limits, wakes the next list of ready jobs that the limit is blocking, so that lease requests
+    /// consider that list again. If the limit has no free permit, this is deferred until it has one. Called after a lease request
+    /// has tried the job's own list, so that the lists are woken one at a time.
     /// </summary>
     private void OpenSuccessors(QueueState queue, in JobRecord job)
     {

@@ -5,11 +5,11 @@ namespace RaftQueue.Jobs;
 
 /// <summary>Keeps a job that needs permits from several limits from being starved by later jobs that need fewer.</summary>
 /// <remarks>
-/// A lease request picks the first such job of its queue as the nominee. The nominee claims all of its limits or none, so the
-/// claims of one shard cannot deadlock (for several shards, see <see cref="LimitUses"/>). A claim has no effect until the nominee
-/// is overtaken, that is, until a later job that needs fewer permits takes the last permit of one of these limits. Each limit
-/// then reserves a permit for the nominee, which is leased as soon as it has them all. Claims lapse unless lease requests renew
-/// them.
+/// A lease request picks the first such job of its queue, called the nominee, and registers it as waiting at each of its limits.
+/// This registration is called a claim. The nominee claims all of its limits or none, so the claims of one shard cannot deadlock
+/// (for several shards, see <see cref="LimitUses"/>). A claim has no effect until a later job that needs fewer permits takes the
+/// last permit of one of these limits. Each limit then reserves a permit for the nominee, which is leased as soon as it has them
+/// all. Claims expire unless lease requests renew them.
 /// </remarks>
 internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 {
@@ -30,8 +30,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     private readonly LimitUses _uses = state.LimitUses;
 
     /// <summary>
-    /// The limits on which the current lease request has cancelled a permit reservation. The request itself wakes the jobs that
-    /// wait for these limits, because the timers that normally do so fire only after the request.
+    /// The names of the limits on which the current lease request has cancelled a permit reservation. The request itself rechecks
+    /// the jobs that wait for these limits, because the timers that normally do so would fire only after the request has been
+    /// applied.
     /// </summary>
     public List<byte[]> Released { get; } = [];
 
@@ -43,15 +44,15 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         queue.HasLimits ? queue.Count(JobState.Ready) > 0 : queue.Record.ReadyLimited > 0 && queue.Limited.AnyWithSeveralLimits;
 
     /// <summary>
-    /// Returns whether a lease command is needed, even if no job can be leased, so that a job that needs several limits gains or
-    /// renews its right to reserve their permits.
+    /// Returns whether a lease command should be proposed even if no job can be leased. A job that needs several limits may
+    /// reserve their permits so that it does not starve, but only a lease command grants or renews that right.
     /// </summary>
     public bool IsRenewalDue(QueueState queue, long now) =>
         MayHaveNominee(queue) && now >= queue.Limited.NominatedAt + RenewAfterMs && FindNominee(queue) != 0;
 
     /// <summary>
-    /// Chooses the queue's first ready job that needs several limits, and gives it the right to reserve their permits (a claim),
-    /// unless an earlier job has that right on one of them. Called for a lease request if <see cref="MayHaveNominee"/> is true.
+    /// Lets the queue's first ready job that needs permits from several limits reserve those permits, unless an earlier job is
+    /// already reserving permits of one of these limits. Called for a lease request if <see cref="MayHaveNominee"/> is true.
     /// </summary>
     public void Nominate(QueueState queue)
     {
@@ -76,15 +77,16 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the slot of the job for which the queue is reserving permits because a later job overtook it, or 0 if there is
-    /// none.
+    /// Returns the storage slot of the job for which the queue is reserving rate or concurrency permits, or 0 if there is none.
+    /// Permits are reserved for a job that needs several limits once a later job has overtaken it.
     /// </summary>
     public static long OvertakenJob(QueueState queue) =>
         NomineeOf(queue) is not 0 and long slot && queue.Limited.IsOvertaken ? slot : 0;
 
     /// <summary>
-    /// Called when a job has acquired a permit of each of these limits. If it took the last permit ahead of an earlier job that
-    /// needs more limits and has a claim on that one, permits are reserved for the earlier job from now on.
+    /// Called when a starting job has acquired a permit of each of these limits. If it took a limit's last permit while an
+    /// earlier job that needs more limits was registered as waiting for that limit, permits are reserved for the earlier job from
+    /// now on, so that it is not starved.
     /// </summary>
     public void NoteStart(in JobRecord job, ReadOnlySpan<byte> limits)
     {
@@ -104,8 +106,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Called when a job leaves the ready state. If it is the job for which the queue may reserve permits, cancels its
-    /// reservations.
+    /// Called when a job leaves the ready state. A queue may reserve permits of rate and concurrency limits for one of its jobs;
+    /// if this is that job, the reservations are cancelled.
     /// </summary>
     public void Leave(QueueState queue, long slot, in JobRecord job)
     {
@@ -114,8 +116,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Deselects the job for which the queue may reserve permits, if any, and cancels its reservations. Must be called before the
-    /// queue's limits change.
+    /// Cancels the limit permits that the queue has reserved to keep one of its jobs from starving, and clears the choice of that
+    /// job. Must be called before the queue's limits change.
     /// </summary>
     public void Withdraw(QueueState queue)
     {
@@ -143,8 +145,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Registers the job with each of its limits, and reserves permits for it if a later job has overtaken it. An unused rate
-    /// permit is lost, so a rate limit is reserved last: after all concurrency limits, and after rates with longer intervals.
+    /// Registers the job as waiting for each of its rate and concurrency limits. If a later job has overtaken it, also reserves
+    /// permits for it, so that it is not starved. A reserved rate permit is wasted while the job cannot start, so it is reserved
+    /// only once the job's concurrency limits and its rate limits with longer intervals have capacity.
     /// </summary>
     private void Claim(long slot, JobRecord job, long untilMs)
     {
@@ -204,7 +207,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         PermitsOf(_jobs.Load(slot)) is { Count: > 1 } needed
         && needed.TrueForAll(name => _state.Limits.For(name)!.Concurrency != 0);
 
-    /// <summary>Returns the limits of the job and its queue for which a setting exists.</summary>
+    /// <summary>
+    /// Returns the names of the limits from which the job needs a permit: those that the job or its queue lists, except names for
+    /// which no limit is configured.
+    /// </summary>
     private List<byte[]> PermitsOf(in JobRecord job)
     {
         var needed = new List<byte[]>();

@@ -56,7 +56,10 @@ internal sealed class QueueLimits(ShardState state) : JobStorePart(state)
         AwaitPermit(queue);
     }
 
-    /// <summary>Sets the timer for the next permit if none is available, and removes the timer otherwise.</summary>
+    /// <summary>
+    /// Sets a timer for when the queue's rate limit next allows a job to start. If a job may start now, or the queue has no rate
+    /// limit, the timer is removed.
+    /// </summary>
     public void AwaitPermit(QueueState queue)
     {
         ref long at = ref queue.Record.PermitAt;

@@ -70,8 +70,8 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         {
             if (LimitNames.Contains(except, names.Current))
                 continue;
-            // Exclude leased jobs that list this limit in their own `limits`. They hold one permit whether or not the queue also
-            // names the limit.
+            // Skip leased jobs that also name this limit in their own `limits`. Such a job holds exactly one permit whether or
+            // not its queue names the limit, so a change to the queue's limits must not affect its count.
             long jobs = queue.Count(JobState.Leased) - queue.Limited.Counts.Leased(_state.NumberOf(names.Current));
             _uses.AddRunning(names.Current, sign * jobs, _entry.Now);
         }

@@ -81,7 +81,10 @@ internal sealed class StateChanges : JobStorePart
         PublishTransition(queue, slot, job, job.State);
     }
 
-    /// <summary>Publishes the event for a job's removal. <see cref="Leave"/> must have been called first.</summary>
+    /// <summary>
+    /// Publishes the event for a job's removal. The job must already have been taken out of its previous state with
+    /// <see cref="Leave"/>.
+    /// </summary>
     public void PublishRemoval(QueueState queue, long slot, in JobRecord job)
     {
         if (job.State.IsFinished())
@@ -117,8 +120,8 @@ internal sealed class StateChanges : JobStorePart
         }
 
         bool overtakes = queue.Scheduled.HasDue(_entry.Now) || queue.Retries.HasDue(_entry.Now);
-        // Retries always pass through their tree, even if they are due immediately, so that retries with the same due time run in
-        // enqueue order.
+        // A retry is always added to the queue's tree of pending retries first, even if it is due immediately, so that retries
+        // with the same due time run in enqueue order.
         if (job.RunAt <= _entry.Now && !overtakes && !retry)
         {
             MakeReady(queue, slot, ref job);
@@ -153,7 +156,8 @@ internal sealed class StateChanges : JobStorePart
     {
         Leave(queue, slot, ref job);
         StopAwaiting(ref job);
-        // The job is due only from now, so that time spent blocked does not count as time in the ready state.
+        // Move a past due time up to now, so that the time the job spent waiting for its dependencies does not count as time
+        // spent waiting for a worker.
         job.RunAt = Math.Max(job.RunAt, _entry.Now);
         job.Version++;
         Wait(queue, slot, ref job, retry: false);
@@ -178,8 +182,8 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>
-    /// Gives a group slot to a blocked job and makes it ready. This can happen in the middle of another job's transition, whose
-    /// previous state is therefore preserved.
+    /// Makes a job that was blocked by its group's concurrency limit ready, and counts it against that limit. This can happen in
+    /// the middle of another job's state change, so that other job's recorded previous state is preserved.
     /// </summary>
     public void AdmitToGroup(QueueState queue, long group, long slot, ref JobRecord job)
     {
@@ -191,7 +195,10 @@ internal sealed class StateChanges : JobStorePart
         _previousState = left;
     }
 
-    /// <summary>Returns a released job to its former position, ahead of ready jobs that were not leased.</summary>
+    /// <summary>
+    /// Makes a job ready again after its worker released the lease. The job regains its former position, ahead of ready jobs that
+    /// were not leased.
+    /// </summary>
     public void Return(QueueState queue, long slot, ref JobRecord job)
     {
         job.Set(JobFlags.Returned);
@@ -211,7 +218,10 @@ internal sealed class StateChanges : JobStorePart
         _entry.Wake(queue);
     }
 
-    /// <summary>Sets the timer that marks the job as dead unless it is leased in time.</summary>
+    /// <summary>
+    /// Sets the timer that marks the job as dead if it has not been leased within <c>expireAfterMs</c> of its due time. Does
+    /// nothing if that value is null.
+    /// </summary>
     public void ArmExpiry(long slot, ref JobRecord job, long? expireAfterMs)
     {
         if (expireAfterMs is not { } after)
@@ -229,7 +239,10 @@ internal sealed class StateChanges : JobStorePart
         _timers.Remove(TimerKind.Expiry, job.Time, job.Sequence, slot);
     }
 
-    /// <summary>Unlinks a job from a list. An operation whose cursor points at the job advances to the next one.</summary>
+    /// <summary>
+    /// Unlinks a job from a list. If a purge, redrive or bulk change was about to examine this job in its scan of the list, it
+    /// continues with the next job.
+    /// </summary>
     private void LeaveList(ref JobList list, long slot, ref JobRecord job)
     {
         _operations.BeforeUnlink(slot, job.Next);

@@ -36,7 +36,7 @@ public sealed class QueueSettings
     public long? Concurrency { get; private set; }
 
     /// <summary>
-    /// The number of slots per group, which limits how many of its jobs may be ready, leased or waiting for a retry.
+    /// The maximum number of jobs of one group that may be ready, leased or waiting for a retry at the same time.
     /// </summary>
     public int GroupConcurrency { get; private set; } = 1;
 

@@ -15,7 +15,8 @@ namespace RaftQueue.Jobs;
 public sealed record RateLimit(long Permits, long PerMs, long Burst)
 {
     /// <summary>
-    /// The upper bound for both permits and burst. It keeps the debt within 63 bits even for the longest interval.
+    /// The upper bound for both <c>Permits</c> and <c>Burst</c>. It keeps the consumed amount of the token bucket within 63 bits,
+    /// even for the longest interval.
     /// </summary>
     public const long MaxPermits = 1_000_000;
 
@@ -74,13 +75,21 @@ public sealed record RateLimit(long Permits, long PerMs, long Burst)
 
     private long RefillPerMs => Permits + (Permits / 4);
 
-    /// <summary>Returns the token bucket's debt after it has refilled for <paramref name="elapsedMs"/>.</summary>
+    /// <summary>
+    /// Returns the rate limit's debt (the amount consumed from its token bucket and not yet refilled) after another
+    /// <paramref name="elapsedMs"/> of refilling.
+    /// </summary>
     public long DebtAfter(long debt, long elapsedMs) => elapsedMs > debt / RefillPerMs ? 0 : debt - (elapsedMs * RefillPerMs);
 
-    /// <summary>Returns how many jobs may start immediately.</summary>
+    /// <summary>
+    /// Returns how many jobs may start immediately. <c>debt</c> is how much of the token bucket is currently consumed.
+    /// </summary>
     public long Available(long debt) => ((Burst * PerMs) - debt) / PerMs;
 
-    /// <summary>Returns the milliseconds until the next job may start, or 0 if one may start now.</summary>
+    /// <summary>
+    /// Returns the milliseconds until the next job may start, or 0 if one may start now. <c>debt</c> is how much of the token
+    /// bucket has been consumed and not yet refilled.
+    /// </summary>
     public long MsUntilNext(long debt)
     {
         long excess = debt - ((Burst - 1) * PerMs);

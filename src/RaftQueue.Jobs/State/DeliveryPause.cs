@@ -4,8 +4,9 @@ using RaftQueue.Jobs.Commands;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Whether the shard exchanges messages with other shards, and when it last did. An exchange is the receipt of a message, or the
-/// confirmation that a sent message was received. Stored in the root page, so a pause survives leader changes and restarts.
+/// Tracks whether a backup has paused this shard's message exchange with other shards, and when the last exchange happened. An
+/// exchange is the receipt of a message, or the confirmation that a sent message was received. Stored in the root page, so a
+/// pause survives leader changes and restarts.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct DeliveryPause
@@ -20,12 +21,14 @@ internal struct DeliveryPause
     public ulong Holder;
 
     /// <summary>
-    /// The index of the last log entry that received a message or confirmed a delivery, or 0 if there was none.
+    /// The index of the last log entry that received a message from another shard or confirmed a delivery to one, or 0 if there
+    /// was none.
     /// </summary>
     public long LastExchangeIndex;
 
     /// <summary>
-    /// Applies a pause command. Only the holder of an active pause can extend or end it, so concurrent backups take turns.
+    /// Applies a command that pauses message delivery between shards for a backup. Only the backup that holds an active pause can
+    /// extend or end it, so concurrent backups take turns.
     /// </summary>
     public ResultCode Apply(ReadOnlySpan<byte> body, long nowMs)
     {
@@ -39,8 +42,8 @@ internal struct DeliveryPause
     }
 
     /// <summary>
-    /// Records that the entry at <paramref name="index"/> receives a message or confirms a delivery. Returns false if delivery is
-    /// paused.
+    /// Records that the log entry at <paramref name="index"/> receives a message from another shard or confirms the delivery of a
+    /// message to one. Returns false if a backup has paused such messages.
     /// </summary>
     public bool TryExchange(long index, long nowMs)
     {

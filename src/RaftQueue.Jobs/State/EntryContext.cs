@@ -19,10 +19,15 @@ internal sealed class EntryContext : IDisposable
     /// <summary>The number of timers that may still fire in this entry.</summary>
     public int TimersLeft { get; set; }
 
-    /// <summary>A hash of the commands' outcomes, which is mixed into the state hash.</summary>
+    /// <summary>
+    /// A hash of the outcomes of this log entry's commands. It is mixed into the state hash, which nodes compare to detect
+    /// divergence.
+    /// </summary>
     public ulong Outcome { get; private set; }
 
-    /// <summary>The result of the current command. It is written only if <see cref="NeedsResult"/> is true.</summary>
+    /// <summary>
+    /// The buffer for the current command's encoded result. It is written only if <see cref="NeedsResult"/> is true.
+    /// </summary>
     public PooledBuffer Reply { get; } = new(64 * 1024, MaxReplyBytes);
 
     /// <summary>

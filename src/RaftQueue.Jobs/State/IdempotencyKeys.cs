@@ -41,8 +41,8 @@ internal sealed class IdempotencyKeys
     public long Count => _slab.Count - (_reserved == 0 ? 0 : 1);
 
     /// <summary>
-    /// Total time between backups and their restores, during which keys do not age. Stored expiry times lag cluster time by this
-    /// offset; all members of this class take and return cluster time.
+    /// The total time that passed between taking backups and restoring them, during which idempotency keys do not age. Stored
+    /// expiry times lag cluster time by this offset, but all members of this class take and return cluster time.
     /// </summary>
     public long ClockOffsetMs { get; set; }
 
@@ -83,8 +83,8 @@ internal sealed class IdempotencyKeys
     public void TrimBuffers() => _result.Trim();
 
     /// <summary>
-    /// Reserves the slot for the next key, so that leases can refer to it before the key is stored. If no key is stored, the slot
-    /// must be released within the same entry.
+    /// Reserves a record for the next idempotency key and returns its slot, so that leases can refer to the key before it is
+    /// stored. If no key is stored, the slot must be released while the same log entry is being applied.
     /// </summary>
     public long Reserve() => _reserved = _slab.Allocate();
 

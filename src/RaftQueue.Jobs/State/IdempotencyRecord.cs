@@ -22,7 +22,8 @@ internal struct IdempotencyRecord
     public BlobRef Result;
 
     /// <summary>
-    /// The expiry time in Unix milliseconds. It is 0 for the key of a lease request, which is removed when its last lease ends.
+    /// The expiry time in Unix milliseconds. It is 0 for a lease request, whose key is instead removed when the last lease that
+    /// it granted ends.
     /// </summary>
     public UInt48 ExpiresAt;
     public CommandType Type;

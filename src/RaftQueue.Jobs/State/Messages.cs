@@ -44,7 +44,8 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     }
 
     /// <summary>
-    /// Removes a delivered message. Returns false if the slot, which may be any value, does not hold a message with this number.
+    /// Removes a message from the outbox after it was delivered to another shard. Returns false if <c>slot</c> does not hold the
+    /// message with this number. It is safe to pass an invalid slot.
     /// </summary>
     public bool TryTake(long slot, ulong number, out CommandType type, out byte[] content)
     {
@@ -62,7 +63,7 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
         return true;
     }
 
-    /// <summary>The page layout of a message (little endian).</summary>
+    /// <summary>The stored form of a message to another shard (little endian).</summary>
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {

@@ -21,10 +21,12 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     private readonly PageHeader _header = new(pages, PageNumber.Root, header, CounterField + sizeof(long));
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
 
-    // Entries: (sender shard << 32, message number, receipt slot)
+    // Finds the stored result (receipt) of a message from another shard. Each entry is (sender shard << 32, message number, slot
+    // of the receipt).
     private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField);
 
-    // Entries: (sender shard, arrival order, receipt slot)
+    // The receipts (stored results of messages from other shards), ordered by age for each sender. Each entry is (sender shard,
+    // arrival order, receipt slot).
     private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField);
 
     /// <summary>
@@ -59,7 +61,8 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     }
 
     /// <summary>
-    /// Records a message that has no receipt yet, and evicts the sender's oldest receipt if there are too many.
+    /// Records the result of a message from another shard, so that a duplicate can be recognized. The message must not have been
+    /// recorded before. If too many messages from that shard are recorded, the oldest is evicted.
     /// </summary>
     public void Add(in CommandEnvelope envelope, LogIndex index, ReadOnlySpan<byte> result)
     {
@@ -93,7 +96,8 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     }
 
     /// <summary>
-    /// Converts a message's envelope to its lookup key. Returns false for an envelope that <see cref="KeyOf"/> did not create.
+    /// Extracts the key under which a message from another shard is recorded as received, which consists of its sender and
+    /// message number. Returns false for an envelope that <see cref="KeyOf"/> did not create.
     /// </summary>
     private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
     {
@@ -108,7 +112,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return true;
     }
 
-    /// <summary>The page layout of a receipt (little endian).</summary>
+    /// <summary>
+    /// The stored layout (little endian) of a receipt, which is the saved result of a message from another shard.
+    /// </summary>
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {

@@ -16,10 +16,13 @@ internal sealed class RecentJobs
     private long _first;
     private long _step;
 
-    /// <summary>The counts of the current interval.</summary>
+    /// <summary>The job counts for the current interval of the throughput history.</summary>
     public ref JobCounts Now => ref _ring[_step % Capacity].Counts;
 
-    /// <summary>Advances to the timestamp of an entry. Timestamps never decrease.</summary>
+    /// <summary>
+    /// Makes the counting interval that contains <c>nowMs</c>, a log entry's timestamp, the current one. Timestamps never
+    /// decrease.
+    /// </summary>
     public void Advance(long nowMs)
     {
         long step = nowMs / JobCounts.StepMs;
@@ -31,7 +34,10 @@ internal sealed class RecentJobs
         _ring[step % Capacity] = (step, default);
     }
 
-    /// <summary>Writes the known intervals, up to and including <paramref name="last"/>, as <see cref="JobCounts"/>.</summary>
+    /// <summary>
+    /// Writes one <see cref="JobCounts"/> for each time interval up to and including <paramref name="last"/>, oldest first. It
+    /// covers at most an hour, and omits intervals from before this process started counting.
+    /// </summary>
     public void Write(long last, PooledBuffer into)
     {
         if (_first == 0)

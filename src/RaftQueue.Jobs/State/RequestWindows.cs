@@ -13,7 +13,10 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
 {
     public const int MaxOrigins = 64;
 
-    /// <summary>The number of request numbers that an origin's window covers.</summary>
+    /// <summary>
+    /// The number of recent request numbers that are tracked for each proposing node process in order to detect duplicates. Older
+    /// numbers count as already applied.
+    /// </summary>
     public const int Window = 65_536;
 
     // A table row holds the origin, its highest number, the index of its last entry and the numbers of two bitmap pages.
@@ -77,7 +80,10 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
         page.Write[ByteOf(number)] |= MaskOf(number);
     }
 
-    /// <summary>Clears the bits of the numbers that the window newly covers.</summary>
+    /// <summary>
+    /// Advances the sliding window of request numbers that is used to detect duplicates. The bitmap is circular, so the bits for
+    /// the numbers after <c>from</c> through <c>to</c> are cleared for reuse.
+    /// </summary>
     private void Slide(int row, ulong from, ulong to)
     {
         if (to - from >= Window)
@@ -120,7 +126,8 @@ internal sealed class RequestWindows(PageStore pages, PageNumber table)
     }
 
     /// <summary>
-    /// Assigns a row to a new origin: an empty row if there is one, otherwise that of the origin that has been idle longest.
+    /// Assigns a row of the table of applied request numbers to a node that has not sent requests before (<c>origin</c>). It uses
+    /// an empty row if there is one, and otherwise the row of the node that has been idle longest.
     /// </summary>
     private int Add(Incarnation origin, ulong number)
     {

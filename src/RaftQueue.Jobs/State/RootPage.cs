@@ -41,7 +41,7 @@ internal struct RootPage
     /// <summary>The sequence of the newest job; 0 before the first.</summary>
     public ulong LastSequence;
 
-    /// <summary>The fence of the newest lease; 0 before the first.</summary>
+    /// <summary>The fencing token of the newest lease, or 0 if no lease has been granted yet.</summary>
     public ulong LastFence;
 
     /// <summary>

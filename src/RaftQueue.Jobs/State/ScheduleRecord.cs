@@ -9,15 +9,18 @@ namespace RaftQueue.Jobs.State;
 internal struct ScheduleRecord
 {
     /// <summary>
-    /// The version of the schedule's timing, taken from the job sequence whenever the timing is set. Fire times that were
-    /// computed for another version are ignored.
+    /// The version of the schedule's timing, such as its cron expression. It is drawn from the counter for job sequence numbers
+    /// whenever the timing is set. Fire times that were computed for another version are ignored.
     /// </summary>
     public ulong Number;
 
     /// <summary>The encoded <see cref="ScheduleSpec"/>.</summary>
     public BlobRef Spec;
 
-    /// <summary>Every fire time up to this time (Unix ms) is either in <see cref="Times"/> or has passed.</summary>
+    /// <summary>
+    /// The time (Unix ms) through which the schedule's runs have been computed. Every run up to this time is either listed in
+    /// <see cref="Times"/> or has already passed.
+    /// </summary>
     public long KnownThroughMs;
 
     /// <summary>The due time of the schedule's timer, or 0 if there is none.</summary>
@@ -39,8 +42,8 @@ internal struct ScheduleRecord
     public NameBytes Name;
 
     /// <summary>
-    /// The value of <see cref="Number"/> when the schedule was created, which is taken from the job sequence counter. Jobs with a
-    /// lower sequence number belong to an earlier schedule of the same name.
+    /// The shard's job sequence number at the time the schedule was created, which is also the initial value of
+    /// <see cref="Number"/>. Jobs with a lower sequence number belong to an earlier schedule of the same name.
     /// </summary>
     public ulong FirstNumber;
 

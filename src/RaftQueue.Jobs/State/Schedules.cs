@@ -61,8 +61,8 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     public ScheduleRecord Load(long slot) => _slab.Read<ScheduleRecord>(slot);
 
     /// <summary>
-    /// Writes the record and sets its timer for the first known fire time. The timer is set only if a second time is known,
-    /// because the handling of a missed time depends on whether the next one was missed too.
+    /// Writes the schedule's record and sets its timer for the first precomputed fire time. The timer is set only if the second
+    /// fire time is also known, because the handling of a missed fire time depends on whether the next one was missed too.
     /// </summary>
     public void Save(long slot, ref ScheduleRecord schedule)
     {
@@ -71,7 +71,10 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         UpdateNeedingTimes(slot, schedule);
     }
 
-    /// <summary>Adjusts the named schedule's count of unfinished jobs, unless the job is older than the schedule.</summary>
+    /// <summary>
+    /// Adjusts the named schedule's count of unfinished jobs. A job that is older than the schedule is ignored, because it came
+    /// from a deleted schedule of the same name.
+    /// </summary>
     public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int delta)
     {
         if (Find(name) is not (not 0 and var slot))

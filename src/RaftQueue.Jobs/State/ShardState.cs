@@ -117,8 +117,8 @@ internal sealed class ShardState
         Messages.Add(++Root.LastSequence, to, type, content);
 
     /// <summary>
-    /// Looks up a job by an untrusted id. Records that remain only for their unique key, and jobs of deleted queues, are not
-    /// found.
+    /// Looks up a job by an id that may be invalid, such as one from a client. Returns false for a job of a deleted queue, and
+    /// for a removed job whose record is kept only to hold its unique key.
     /// </summary>
     public bool TryFind(in JobId id, out JobRecord job)
     {

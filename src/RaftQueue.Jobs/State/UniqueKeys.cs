@@ -42,8 +42,8 @@ internal sealed class UniqueKeys(HashIndex index, JobTable jobs)
     }
 
     /// <summary>
-    /// Collects the slots of all jobs with this key, possibly including hash collisions. Returns false if some of them are not
-    /// indexed.
+    /// Collects the slots of all jobs with this unique key, possibly including hash collisions. Returns false if the list is
+    /// incomplete, because more jobs have had the key than the index records individually.
     /// </summary>
     public bool TryFindAll(uint queue, ReadOnlySpan<byte> key, List<long> slots)
     {

@@ -3,7 +3,10 @@ namespace RaftQueue.Jobs.Structures;
 /// <summary>The cell sizes of <see cref="BlobStore"/>. They are part of the state's format.</summary>
 internal static class BlobClasses
 {
-    /// <summary>The maximum length of a blob that is stored in a cell.</summary>
+    /// <summary>
+    /// The maximum length of a blob that is stored in a cell, a fixed-size part of a page shared with other blobs. A longer blob
+    /// gets its own chain of pages.
+    /// </summary>
     public const int MaxCell = 2032;
 
     private const int Step = 8;

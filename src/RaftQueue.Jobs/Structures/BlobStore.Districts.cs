@@ -13,13 +13,15 @@ public sealed partial class BlobStore
     /// <summary>The highest district number. Blobs with the same district number are stored in the same pages.</summary>
     public const int MaxDistrict = 2_048;
 
-    // A page's tag holds the size class in this many low bits, and the district (page group) above them.
+    // A page's tag holds the size class of its blobs in this many low bits. The higher bits hold the page's district, a group of
+    // pages that keeps related blobs together.
     private const int ClassBits = 8;
 
     private const int MinSparsePages = 16;
     private const int SparseShare = 3;
 
-    // For each range of districts (groups of pages), the page that holds their free lists, or 0 if it is not allocated.
+    // The blob pages are divided into groups (districts), each with its own lists of free space. For each range of districts,
+    // this array holds the number of the page that stores those lists, or 0 if that page is not allocated.
     private readonly PagedArray _districts = new(pages, headerPage, headerOffset + DistrictsField);
     private readonly byte[] _moving = new byte[BlobClasses.MaxCell];
 
@@ -27,8 +29,8 @@ public sealed partial class BlobStore
     private static readonly int DistrictsPerPage = PageStore.PageSize / DistrictBytes;
 
     /// <summary>
-    /// Returns the district (the group of pages) in which a blob is stored, or 0 for a large blob that has its own chain of
-    /// pages.
+    /// Returns the number of the district in which a blob is stored, or 0 for a large blob that has its own chain of pages. A
+    /// district is a group of pages for blobs that are used together.
     /// </summary>
     public int DistrictOf(BlobRef blob)
     {
@@ -94,8 +96,9 @@ public sealed partial class BlobStore
         new(_pages, new PageNumber(page), (within * DistrictBytes) + (sizeClass * sizeof(uint)), sizeof(uint));
 
     /// <summary>
-    /// Returns whether more than a third of a size class's cells are free, in which case districts share their free cells.
-    /// Without sharing, the state would grow without bound if most jobs are removed or rescheduled before they are due.
+    /// Returns whether more than a third of the cells for blobs of this size class are free. If so, districts (groups of pages
+    /// for blobs that are used together) share their free cells. Without sharing, the state would grow without bound if most jobs
+    /// are removed or rescheduled before they are due.
     /// </summary>
     private bool IsSparse(uint classes, int sizeClass)
     {
@@ -106,8 +109,8 @@ public sealed partial class BlobStore
     }
 
     /// <summary>
-    /// Returns a page with free cells from another district, or 0 if none has one. It prefers closely preceding districts, but
-    /// searches in an order that needs few page reads.
+    /// Returns a page with free cells from another district (a group of pages for blobs that are used together), or 0 if there is
+    /// none. It prefers the districts numbered just below the given one, but searches in an order that needs few page reads.
     /// </summary>
     private uint FindFreePageNearby(uint classes, int district, int sizeClass)
     {

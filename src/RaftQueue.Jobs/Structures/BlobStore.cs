@@ -10,9 +10,10 @@ namespace RaftQueue.Jobs.Structures;
 /// </summary>
 /// <remarks>
 /// The reference holds the length, so a blob costs its class size plus 0.6% for the page's bitmap. Operations take constant time
-/// plus time proportional to the blob's length. Blobs of one district share pages, and mix with other districts only if many
-/// cells are free, so that blobs that are used together are read and written together. References are trusted: using one that was
-/// freed or never written violates an invariant or returns another blob's bytes. Not thread-safe.
+/// plus time proportional to the blob's length. The caller assigns each blob to a district, a group of blobs that are used
+/// together. A district's blobs share pages, so that they are read and written together, and mix with other districts only if
+/// many cells are free. References are trusted: using one that was freed or never written violates an invariant or returns
+/// another blob's bytes. Not thread-safe.
 /// </remarks>
 /// <param name="headerPage">The page that holds the header.</param>
 /// <param name="headerOffset">The header's offset in that page.</param>

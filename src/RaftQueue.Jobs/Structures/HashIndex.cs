@@ -81,8 +81,8 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     }
 
     /// <summary>
-    /// Enumerates the values that may belong to the hash, in an order that depends only on the history of operations. The index
-    /// must not change during the enumeration.
+    /// Enumerates the candidate values for a hash. Hashes can collide, so the caller must compare each candidate's key. The order
+    /// depends only on the history of operations on the index, which must not change during the enumeration.
     /// </summary>
     public Enumerator Find(ulong hash)
     {
@@ -136,7 +136,10 @@ public sealed class HashIndex(PageStore pages, PageNumber headerPage, int header
     // The hash is remixed so that counters and multiples of a power of two are distributed evenly too.
     private static uint StoredHash(ulong hash) => (uint)(SplitMix64.Mix(hash) >> 32);
 
-    /// <summary>Adds to the bucket's newest page, which is the only one that may have space.</summary>
+    /// <summary>
+    /// Adds an entry to the bucket's newest page, which is the only one that may have space, or to a new page if that one is
+    /// full.
+    /// </summary>
     private void AddTo(uint bucket, uint stored, long value)
     {
         uint head = _buckets.Get(bucket);

@@ -32,7 +32,8 @@ internal readonly struct HashShape
     public uint Buckets { get; }
 
     /// <summary>
-    /// The index of the next bucket group to grow. Groups below it have one bucket more than <see cref="GroupSize"/>.
+    /// The index of the bucket group that gains a bucket next as the hash table grows. Groups with a lower index have already
+    /// grown, and have <see cref="GroupSize"/> + 1 buckets.
     /// </summary>
     public uint Expanded { get; }
 
@@ -58,8 +59,9 @@ internal readonly struct HashShape
         uint group = hash & ((1u << _groupBits) - 1);
         int size = group < Expanded ? GroupSize + 1 : GroupSize;
         uint column = (uint)((ulong)ReverseBits(hash >> _groupBits) * (uint)size >> 32);
-        // A group of four buckets later becomes two groups of two, made of its even and its odd columns (positions in the group).
-        // Mapping the first half of the hash range to the even columns lets that split happen without moving entries.
+        // As the hash table grows, a group of four buckets splits into two groups: the buckets at even positions (columns), and
+        // those at odd positions. Mapping the first half of the hash range to the even positions lets that split happen without
+        // moving entries.
         if (size == MaxGroup)
             column = ((column & 1) << 1) | (column >> 1);
         return BucketIn(group, (int)column);

@@ -18,7 +18,10 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// <summary>The size of the header in bytes. An all-zero header is an empty set.</summary>
     public const int HeaderSize = CursorField + (2 * sizeof(long));
 
-    /// <summary>Merging starts when the small tree exceeds the size of the large tree divided by this value.</summary>
+    /// <summary>
+    /// Entries start to be merged from the small tree of recent insertions into the large main tree when the small tree exceeds
+    /// the large tree's size divided by this value.
+    /// </summary>
     public const int RecentShare = 16;
 
     private const int CursorField = 2 * OrderedTree.HeaderSize;
@@ -26,8 +29,9 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     private const int MaxMoved = 128;
     private const int MaxCopied = PageStore.MaxPrefetchedPages;
 
-    // The most entries that one insertion moves to the large tree while the small tree is over twice its target size, as when
-    // merging has just been enabled. It is lower than usual, to limit the cost of one insertion.
+    // The maximum number of entries that one insertion moves from the small tree of recent entries to the main tree while the
+    // small tree is over twice its target size, as when merging has just been enabled. It is lower than `MaxMoved`, to limit the
+    // cost of one insertion.
     private const int MaxMovedWhenBacklogged = 8;
 
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
@@ -54,7 +58,8 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     /// <summary>Removes the entry. Returns false if it does not exist.</summary>
     public bool Remove(in TreeEntry entry)
     {
-        // Fast path: the entry is usually the smallest one and was merged long ago.
+        // Fast path: the entry to remove is usually the smallest one, which has long since moved from the tree of recent inserts
+        // to the main tree.
         if (_merged.TryFirst(out TreeEntry first) && first == entry)
             return _merged.Remove(entry);
         return _recent.Remove(entry) || _merged.Remove(entry);
@@ -142,8 +147,8 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     }
 
     /// <summary>
-    /// Performs one merge step: moves the next entries of the small tree of recent insertions to the large main tree, as far as
-    /// they belong to the same leaf there.
+    /// Performs one merge step: moves the next entries from the small tree of recent insertions to the large main tree. It moves
+    /// only entries that belong in the same leaf of the main tree.
     /// </summary>
     private void MergeNextLeaf(int maxEntries)
     {

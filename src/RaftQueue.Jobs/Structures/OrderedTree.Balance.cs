@@ -83,7 +83,10 @@ public sealed partial class OrderedTree
         target.Insert(target.CountBelow(key), key, child);
     }
 
-    /// <summary>Moves half of a full node to a new right sibling. When appending, it moves as few entries as possible.</summary>
+    /// <summary>
+    /// Moves half of a full tree node's entries to a new right sibling. If the new key is being appended at the end, as few
+    /// entries as possible are moved instead, so that the old node stays full.
+    /// </summary>
     private PageNumber Split(uint page, int index, in TreeKey key, uint child, bool appends, out TreeKey bound)
     {
         PageNumber fresh = Pages.Allocate();
@@ -94,8 +97,8 @@ public sealed partial class OrderedTree
         right.SetNext(left.Next);
         left.SetNext(fresh.Value);
         int moved = left.Count / 2;
-        // When appending, a new leaf takes no existing entry. A new inner node takes one, because it needs at least two children
-        // so that every child has a sibling to merge with.
+        // When a node is split to append at the end, no existing entry moves to a new leaf. One entry moves to a new inner node,
+        // which needs at least two children so that every child has a sibling to merge with.
         if (appends)
             moved = left.IsLeaf ? 0 : 1;
         left.MoveRight(right, moved);

@@ -91,7 +91,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Inserts the leading entries that belong at the same position of a leaf, as far as it has space, and returns their number.
+    /// Inserts as many of the first entries as belong at the same position in one leaf and fit into that leaf. Returns the number
+    /// inserted.
     /// </summary>
     private int InsertRun(ReadOnlySpan<TreeEntry> entries)
     {
@@ -111,7 +112,8 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             }
 
             int maxCount = Math.Min(entries.Length, leaf.Capacity - leaf.Count);
-            // A duplicate ends this run and is detected at the start of the next.
+            // Take the entries that fit in this leaf and are in strictly ascending order. A duplicate stops the loop, and the
+            // next call detects it.
             while (
                 added < maxCount
                 && (end is null || TreeKey.From(entries[added]).IsLessThan(end.Value))
@@ -141,7 +143,10 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         }
     }
 
-    /// <summary>Removes the leading entries that are adjacent in one leaf, and returns their number.</summary>
+    /// <summary>
+    /// Removes as many of the first <c>entries</c> as are stored next to each other in one leaf, and returns how many were
+    /// removed.
+    /// </summary>
     private int RemoveRun(ReadOnlySpan<TreeEntry> entries)
     {
         TreeKey first = TreeKey.From(entries[0]);

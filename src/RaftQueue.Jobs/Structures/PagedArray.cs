@@ -76,7 +76,7 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
         WriteHeader(root, length, height);
     }
 
-    /// <summary>Frees all pages, which takes one step per 1,024 elements.</summary>
+    /// <summary>Frees all pages. The cost is proportional to the number of pages, each of which holds 1,024 elements.</summary>
     public void Clear()
     {
         (uint root, uint length, int height) = ReadHeader();
@@ -146,7 +146,8 @@ internal sealed class PagedArray(PageStore pages, PageNumber headerPage, int hea
     }
 
     /// <summary>
-    /// Frees the leaf and every ancestor whose first leaf it is, and clears the reference in the lowest remaining ancestor.
+    /// Frees a leaf page and every ancestor page in whose subtree it is the first leaf. Then clears the reference to the freed
+    /// pages in the lowest remaining ancestor.
     /// </summary>
     private void RemoveChild(uint page, uint chunk, int height)
     {

@@ -26,7 +26,8 @@ public sealed class RecordSlab
     private const int CountField = 0;
     private const int FreeListField = 8; // head of the list of pages with free cells
 
-    // head of the list of directory indexes whose page was freed, stored as index + 1; 0 if there is none
+    // The header offset of the free list of directory entries whose page was freed. The field holds the first entry's index plus
+    // 1, or 0 if the list is empty.
     private const int VacantField = 12;
     private const int RecordSizeField = 16;
     private const int DirectoryField = 20;
@@ -254,7 +255,8 @@ public sealed class RecordSlab
         uint vacant = 0;
         if (lastRecord)
         {
-            // The slab is empty, so free the directory. This takes one step per 1,024 pages of the slab's peak size.
+            // The last record was removed, so also free the directory that lists the record pages. This takes one step per 1,024
+            // pages that the directory listed at its largest.
             _directory.Clear();
         }
         else

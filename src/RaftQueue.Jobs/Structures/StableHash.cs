@@ -12,7 +12,10 @@ public static class StableHash
     private const ulong Key0 = 0x7261667471756575;
     private const ulong Key1 = 0x65736C6F74730001;
 
-    /// <summary>Hashes with a fixed, public key. Use it only for input that users cannot supply in large quantities.</summary>
+    /// <summary>
+    /// Hashes with a fixed, public key. Anyone can craft collisions for that key, so use it only for input that users cannot
+    /// supply in large quantities.
+    /// </summary>
     public static ulong Hash64(ReadOnlySpan<byte> data) => Hash64(data, Key0, Key1);
 
     /// <summary>Hashes with a key from the replicated state. Collisions cannot be crafted without knowing the key.</summary>

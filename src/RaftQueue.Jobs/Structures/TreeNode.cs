@@ -55,7 +55,7 @@ internal readonly ref struct TreeNode
     /// <summary>Two siblings are merged if they have at most this many entries in total.</summary>
     public int MergeLimit => Capacity * 7 / 8;
 
-    /// <summary>A sibling with at most this many entries accepts entries from a full node.</summary>
+    /// <summary>A full node may move entries to a sibling node only if the sibling has at most this many entries.</summary>
     public int ShiftLimit => Capacity - Capacity / 8;
 
     /// <summary>Initializes a zeroed page as a node of the given level.</summary>
@@ -85,7 +85,8 @@ internal readonly ref struct TreeNode
     }
 
     /// <summary>
-    /// Returns the number of keys less than <paramref name="key"/>. In an inner node, the first entry always counts.
+    /// Returns the number of keys less than <paramref name="key"/>. In an inner node, the first entry is treated as less than any
+    /// key.
     /// </summary>
     public int CountBelow(in TreeKey key)
     {
@@ -110,7 +111,8 @@ internal readonly ref struct TreeNode
     }
 
     /// <summary>
-    /// Returns the number of keys less than or equal to <paramref name="key"/>. In an inner node, the first entry always counts.
+    /// Returns the number of keys less than or equal to <paramref name="key"/>. In an inner node, the first entry is counted
+    /// regardless of its key.
     /// </summary>
     public int CountThrough(in TreeKey key)
     {

@@ -11,7 +11,7 @@ public enum BulkAction : byte
     /// <summary>Restarts dead and cancelled jobs.</summary>
     Retry = 2,
 
-    /// <summary>Deletes finished jobs.</summary>
+    /// <summary>Deletes finished jobs. A purge or queue deletion uses it to delete all jobs that are not leased.</summary>
     Delete = 3,
 
     /// <summary>Moves waiting and dead jobs to another queue.</summary>

@@ -58,7 +58,7 @@ public ref struct JobView
     public PayloadKind PayloadKind;
 
     /// <summary>
-    /// Whether the view includes the payload, which implies that its kind is not <see cref="PayloadKind.None"/>.
+    /// Whether the view includes the job's payload. Always false if the job has no payload (<see cref="PayloadKind.None"/>).
     /// </summary>
     public bool HasPayload;
     public ReadOnlySpan<byte> Payload;

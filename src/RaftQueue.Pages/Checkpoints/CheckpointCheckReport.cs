@@ -31,7 +31,7 @@ public sealed class CheckpointCheckReport
     /// <summary>The number of slots that a checkpoint uses, excluding superblocks.</summary>
     public long UsedSlots { get; internal set; }
 
-    /// <summary>The number of unused slots.</summary>
+    /// <summary>The number of unused page slots in the checkpoint file.</summary>
     public long FreeSlots { get; internal set; }
 
     public bool IsClean => CorruptionCount == 0;

@@ -85,8 +85,8 @@ public sealed partial class CheckpointFile
             WriteSuperblock(superblock, place, erasesOther: true);
             lock (_lock)
             {
-                // The apply loop's current store reads from the previous checkpoints until it is closed, so their slots must not
-                // be reused yet.
+                // Until the apply loop closes its current page store, that store still reads from the previous checkpoints, so
+                // their space in the file must not be reused yet.
                 Slots.HoldForStores([.. KeptMaps()]);
                 Agreed = LogIndex.Max(Agreed, info.Index);
                 SetNewest(new CheckpointState(superblock, place, map), root, older: null, committed: null);
@@ -110,7 +110,10 @@ public sealed partial class CheckpointFile
         WriterEnded();
     }
 
-    /// <summary>Records that a fetched page or node is stored in this slot. Only one thread may call this at a time.</summary>
+    /// <summary>
+    /// Records that this slot of the checkpoint file holds a page or page table node that was fetched from a peer. Only one
+    /// thread may call this at a time.
+    /// </summary>
     internal void RecordFetchedSlot(uint slot) => _marker.Add(slot);
 
     /// <summary>
@@ -131,9 +134,9 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Protects from reuse the free slots that may contain pages that a transfer from a peer could reuse. With a valid
-    /// checkpoint, these are the slots listed in the marker file of an interrupted transfer, if any. Without one, any free slot
-    /// may contain pages of a corrupt checkpoint.
+    /// Keeps free slots from being overwritten if they may contain pages that a checkpoint transfer would otherwise have to fetch
+    /// from a peer. If the file has a valid checkpoint, these are the slots listed in the marker file of an interrupted transfer,
+    /// if any. Otherwise all free slots are kept, because any of them may contain pages of a corrupt checkpoint.
     /// </summary>
     private void HoldLeftovers()
     {

@@ -10,8 +10,8 @@ public sealed partial class CheckpointFile
     private long _agreed = long.MaxValue;
     private volatile bool _mustAbortWrite;
 
-    // A checkpoint that is no longer retained, but from which the page store reads until it switches to the newest checkpoint's
-    // table.
+    // A checkpoint that is no longer retained, but that the page store still reads pages from until it switches to the newest
+    // checkpoint's page table.
     private CheckpointState? _replaced;
 
     /// <summary>

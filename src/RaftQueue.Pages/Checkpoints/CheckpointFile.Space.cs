@@ -6,10 +6,12 @@ namespace RaftQueue.Pages;
 // the one being written. It also stops serving peers from checkpoints that are kept only for them.
 public sealed partial class CheckpointFile
 {
-    // the file may hold this many copies of the state: the newest checkpoint, the one being written, and the pages evicted since
+    // The file may hold this many copies of the state: the newest checkpoint, the checkpoint being written, and the pages evicted
+    // from memory since that write began.
     private const int Copies = 3;
 
-    // the page table is estimated at this fraction (1/n) of the pages; it has one leaf per 256 pages, plus a few inner nodes
+    // The page table's size is estimated as 1/n of the number of pages. The actual table has one leaf per 256 pages, plus a few
+    // inner nodes.
     private const int TableShare = 100;
     private const int MinTableSlots = 4;
     private const int SlackExtents = 8;
@@ -22,13 +24,14 @@ public sealed partial class CheckpointFile
     private volatile bool _isLowOnSpace;
     private long _growsBelow; // maintenance is needed again when the free slots fall below this number
 
-    // whether a page store still reads through an earlier checkpoint's table instead of the newest one
+    // Whether the page store still looks up pages in an earlier checkpoint's page table. Until it switches to the newest table,
+    // the earlier checkpoint's space must not be freed.
     private volatile bool _readFromOlder;
 
     /// <summary>
-    /// The file's size limit in 4 KiB slots, which it may exceed by a few growth steps. It is three times the size of the largest
-    /// of these: a retained checkpoint, the checkpoint being written or fetched from a peer (even by an earlier process), and the
-    /// current state.
+    /// The file's size limit in 4 KiB slots: enough for three copies of the largest state involved, which is a retained
+    /// checkpoint, the current state, or a checkpoint being written or fetched from a peer (even by an earlier process). The file
+    /// may exceed the limit by a few growth steps.
     /// </summary>
     internal long BoundSlots
     {
@@ -51,8 +54,9 @@ public sealed partial class CheckpointFile
     internal long RunGrowthLimit => BoundSlots * RunGrowthPercent / 100;
 
     /// <summary>
-    /// Whether the disk has more free space than the log and one more checkpoint may need, so that the file can grow by an
-    /// optional extent without having to release it immediately. This queries the file system, so do not call it per page.
+    /// Whether the disk has more free space than the log and one more checkpoint may need. If so, the checkpoint file can grow by
+    /// one more step (extent) than it needs without having to shrink again immediately. This queries the file system, so do not
+    /// call it per page.
     /// </summary>
     internal bool HasSpareDiskSpace => MissingBytes + ((1 + SlotFile.TrimStepExtents) * (long)Options.ExtentBytes) <= 0;
 
@@ -81,7 +85,7 @@ public sealed partial class CheckpointFile
     private bool HasReserve()
     {
         long reserve = ReserveSlots;
-        // Hysteresis keeps the flag from flapping with every checkpoint.
+        // Require extra free space before clearing the low-space flag, so that it does not flip with every checkpoint.
         long needed = _isLowOnSpace ? reserve + (reserve / 8) : reserve;
         _isLowOnSpace = Slots.FreeSlots + (_disk.FreeBytes(DirectoryOf(_path)) / PageStore.PageSize / Options.Shards) < needed;
         // Request maintenance again only after another extent (one growth step of the file) has been used, so that a file that
@@ -107,9 +111,9 @@ public sealed partial class CheckpointFile
     internal long SlotsKeptFree => ReserveSlots + LowSlots;
 
     /// <summary>
-    /// Returns the slot from which the file should be truncated, so that the checkpoint in progress moves its data below it, or
-    /// null if no truncation is needed. It is needed if the file is much larger than a state of <paramref name="live"/> slots, or
-    /// if the disk is nearly full. Runs on the checkpoint loop.
+    /// Returns the number of 4 KiB slots to which the file should shrink, or null if it need not shrink. The checkpoint in
+    /// progress then moves its data below that point. The file must shrink if it is much larger than the <c>live</c> slots that
+    /// the state needs, or if the disk is nearly full. Runs on the checkpoint loop.
     /// </summary>
     internal uint? TruncationTarget(long live)
     {
@@ -127,8 +131,9 @@ public sealed partial class CheckpointFile
     internal long SoftBoundSlots => BoundSlots + (SlackExtents * ExtentSlots);
 
     /// <summary>
-    /// The size, in slots, to which evictions may grow the file. It exceeds <see cref="SoftBoundSlots"/>, so that the checkpoint
-    /// loop reclaims space before the apply loop has to.
+    /// The size, in slots, to which the apply loop may grow the file when it writes evicted pages. It exceeds
+    /// <see cref="SoftBoundSlots"/>, the checkpoint loop's limit, so that the checkpoint loop reclaims space before the apply
+    /// loop has to.
     /// </summary>
     internal long HardBoundSlots => BoundSlots + (2 * SlackExtents * ExtentSlots);
 
@@ -184,8 +189,8 @@ public sealed partial class CheckpointFile
     }
 
     /// <summary>
-    /// Records that the page store no longer reads from earlier checkpoints, because it has switched to the newest checkpoint's
-    /// table or has been closed.
+    /// Records that the page store no longer reads pages from older checkpoints, because it has switched to the newest
+    /// checkpoint's page table or has been closed.
     /// </summary>
     internal void StoreSwitchedTable() => _readFromOlder = false;
 

@@ -63,7 +63,7 @@ public sealed partial class CheckpointFile : IDisposable
     /// </summary>
     public ulong RootHash => Locked(_ => _newest?.Superblock.Root.Hash ?? 0);
 
-    /// <summary>The root hash of the older checkpoint, or 0 if there is none.</summary>
+    /// <summary>The root hash of the older of the two retained checkpoints, or 0 if there is no older one.</summary>
     public ulong OlderRootHash => Locked(_ => _older?.Superblock.Root.Hash ?? 0);
 
     public long Pages => Locked(_ => _newest?.Superblock.Pages ?? 0);
@@ -251,7 +251,8 @@ public sealed partial class CheckpointFile : IDisposable
         // the large old checkpoint does not delay the truncation for long.
         while (Slots.Slots > SoftBoundSlots && TryReclaimSpace()) { }
 
-        // If pages are evicted continuously, released space would soon be allocated again.
+        // Do not shrink the file while pages are being evicted to it, because the space would soon be needed again, unless the
+        // file is too large or disk space is short.
         if (Slots.Evicts && Slots.Slots <= RunGrowthLimit && MissingBytes <= 0)
             return false;
         return Slots.Trim(SlotsKeptFree);
@@ -341,7 +342,8 @@ public sealed partial class CheckpointFile : IDisposable
     }
 
     /// <summary>
-    /// Registers a store that reads pages from this file until <see cref="StoreClosed"/>, even if the file is disposed first.
+    /// Registers a page store that reads from this file. The file stays open until the store calls <see cref="StoreClosed"/>,
+    /// even if this object is disposed first.
     /// </summary>
     internal StoreSlots StoreOpened()
     {

@@ -49,8 +49,8 @@ public sealed partial class CheckpointInstaller
     }
 
     /// <summary>
-    /// Reads the new root page so that it can be validated before the commit. Returns false if it is corrupt. The outcome must be
-    /// Ready.
+    /// Reads the root page of the checkpoint that is being installed, so that it can be validated before the commit. Returns
+    /// false if the page is corrupt. Call this only when <c>Outcome</c> is <c>Ready</c>.
     /// </summary>
     public bool TryReadRoot(Span<byte> page)
     {
@@ -223,7 +223,10 @@ public sealed partial class CheckpointInstaller
             yield return true;
     }
 
-    /// <summary>Writes a node and returns its entry. A full disk ends the installation.</summary>
+    /// <summary>
+    /// Writes a page table node to the file and returns the entry that points to it. If the disk is full, the checkpoint
+    /// installation ends and the entry is empty.
+    /// </summary>
     private TableEntry Put(TableNode node)
     {
         if (!TryPut(node.Bytes, out uint slot))

@@ -59,10 +59,14 @@ public sealed partial class CheckpointInstaller : IDisposable
     /// <summary>The number of local pages that <see cref="VerifyNext"/> found to be corrupt.</summary>
     public int CorruptPages => _own.CorruptPages;
 
-    /// <summary>Whether parts of the remote table are still unknown, so that the number of needed pages may grow.</summary>
+    /// <summary>
+    /// Whether parts of the peer's page table have yet to be fetched, so that the number of pages to fetch may still grow.
+    /// </summary>
     public bool IsComparing => _wantedNodes.Count + _requestedNodes.Count > 0;
 
-    /// <summary>Whether all needed pages and nodes have been fetched (see <see cref="AssembleNext"/>).</summary>
+    /// <summary>
+    /// Whether all needed pages and page table nodes have been fetched, so that <see cref="AssembleNext"/> can be called.
+    /// </summary>
     public bool HasAll =>
         Info is not null
         && Outcome == CheckpointOutcome.Writing
@@ -131,7 +135,8 @@ public sealed partial class CheckpointInstaller : IDisposable
             into[count++] = name;
         }
 
-        // Request no pages until the whole table is known, so that a table with too many pages is detected first.
+        // Request no pages until the peer's whole page table has been fetched, so that a table that lists too many pages is
+        // detected first.
         if (count > 0 || _requestedNodes.Count > 0)
             return count;
         if (!_isCompared)
@@ -217,8 +222,8 @@ public sealed partial class CheckpointInstaller : IDisposable
     }
 
     /// <summary>
-    /// Compares the children of a peer's table node with the local ones if the node has already been fetched, and otherwise
-    /// queues a request for the node.
+    /// Visits one node of the peer's page table. If that table node has been fetched, compares its children with those in the
+    /// local table; otherwise queues a request for it.
     /// </summary>
     private void Visit(in PageName name, TableNode? own)
     {

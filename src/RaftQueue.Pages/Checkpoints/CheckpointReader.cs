@@ -46,8 +46,9 @@ public sealed class CheckpointReader : IDisposable
     }
 
     /// <summary>
-    /// Fills <paramref name="names"/> with the names of the pages from <paramref name="next"/> onward, and advances
-    /// <paramref name="next"/> past them. Returns their number, which is less than the span's length only at the end.
+    /// Fills <paramref name="names"/> with the number and hash of each page from <paramref name="next"/> onward, and advances
+    /// <paramref name="next"/> past those pages. Returns how many were listed, which is less than the span's length only when no
+    /// pages remain.
     /// </summary>
     public int ListNext(ref uint next, Span<PageName> names)
     {
@@ -211,8 +212,8 @@ public sealed class CheckpointReader : IDisposable
     private static bool IsHeld(in TableEntry entry, in PageName name) => !entry.IsEmpty && entry.Hash == name.Hash;
 
     /// <summary>
-    /// Skips a missing part of the page table. Returns the first page number of the next leaf or, if the leaf's parent is missing
-    /// too, of the next middle node.
+    /// Returns the first page number after the missing part of the page table that would contain <c>page</c>. The table is a
+    /// tree, and the missing part is one leaf or, if the leaf's parent is missing too, that parent's whole subtree.
     /// </summary>
     private uint FirstPageAfterGap(uint page)
     {

@@ -81,8 +81,8 @@ public sealed partial class CheckpointWriter : IDisposable
     }
 
     /// <summary>
-    /// Makes this the newest checkpoint and drops one of the two earlier ones. This node's log must already be durable through
-    /// <see cref="CheckpointInfo.Index"/>.
+    /// Makes this the newest checkpoint. The file keeps at most two, so an earlier one may be dropped. This node's log must
+    /// already be durable through <see cref="CheckpointInfo.Index"/>.
     /// </summary>
     public void Commit()
     {
@@ -116,7 +116,8 @@ public sealed partial class CheckpointWriter : IDisposable
     }
 
     /// <summary>
-    /// Determines the page's file location, which is the slot to which it was evicted or else a newly written one.
+    /// Finds the page's location in the checkpoint file. A page that was evicted from memory is already in the file; any other
+    /// page is written to a free slot.
     /// </summary>
     private bool TryStorePage(uint page, out TableEntry location)
     {
@@ -143,8 +144,8 @@ public sealed partial class CheckpointWriter : IDisposable
     }
 
     /// <summary>
-    /// Makes writable copies of the page table nodes above a page, after writing the previous page's nodes that are not on this
-    /// path. Returns false if the disk is full.
+    /// Makes writable copies of the page table nodes on the path from the root to a page. First writes out the nodes that were
+    /// copied for the previous page and are not on this path. Returns false if the disk is full.
     /// </summary>
     private bool TryOpenPath(uint page)
     {

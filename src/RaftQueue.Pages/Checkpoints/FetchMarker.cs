@@ -24,8 +24,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
     private bool _isUnsynced;
 
     /// <summary>
-    /// Reads the marker and returns whether an earlier process left one. <paramref name="pages"/> is 0 if the content is
-    /// unreadable.
+    /// Reads the marker file that records the progress of a checkpoint transfer, and returns whether an earlier process left one.
+    /// <paramref name="pages"/> is 0 if the file's content is unreadable.
     /// </summary>
     public bool TryRead(out long pages, out SlotMap groups)
     {
@@ -50,8 +50,9 @@ internal sealed class FetchMarker(IDisk disk, string path)
     }
 
     /// <summary>
-    /// Durably creates or updates the marker with this page count. If the disk is full, nothing is written and the next process
-    /// may have to fetch pages again. Any other failure throws, and the process must stop.
+    /// Durably creates or updates the marker file, which records that a peer's checkpoint is being fetched, and stores this page
+    /// count in it. If the disk is full, nothing is written, and pages may have to be fetched again after a restart. Any other
+    /// failure throws, and the process must stop.
     /// </summary>
     public void Set(long pages)
     {
@@ -81,7 +82,10 @@ internal sealed class FetchMarker(IDisk disk, string path)
         }
     }
 
-    /// <summary>Makes the recorded slots durable. A failure throws, and the process must stop.</summary>
+    /// <summary>
+    /// Syncs the marker file, which records where the pages fetched from a peer are stored. A failure throws, and the process
+    /// must stop.
+    /// </summary>
     public void Sync()
     {
         lock (_gate)

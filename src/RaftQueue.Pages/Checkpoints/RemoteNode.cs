@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
 
-/// <summary>A node of a peer's page table, which consists of the hashes of its 256 children (0 for none).</summary>
+/// <summary>
+/// A node of the page table (the hash tree over a checkpoint's pages) as received from a peer. It consists of the hashes of its
+/// 256 children, with 0 for a missing child.
+/// </summary>
 internal sealed class RemoteNode(ulong hash)
 {
     private readonly ulong[] _hashes = new ulong[TableNode.FanOut];

@@ -44,7 +44,9 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
         return block;
     }
 
-    /// <summary>Returns the file's valid superblocks with their slots, newest first.</summary>
+    /// <summary>
+    /// Returns the file's valid superblocks (checkpoint headers) with their positions in the file, newest first.
+    /// </summary>
     public static List<(Superblock Superblock, int Place)> ReadAll(IDiskFile file, Action<CheckpointCorruption> onCorruption)
     {
         var found = new List<(Superblock Superblock, int Place)>();

@@ -12,7 +12,9 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
     private readonly uint _slots = (uint)Math.Min(superblock.Slots, file.Length / PageStore.PageSize);
     private uint _pages;
 
-    /// <summary>The slots used by the table nodes and pages read so far.</summary>
+    /// <summary>
+    /// The 4 KiB slots of the checkpoint file that are occupied by the pages and page table nodes found so far.
+    /// </summary>
     private SlotMap Map { get; } = new();
 
     /// <summary>
@@ -112,8 +114,8 @@ internal sealed class TableReader(IDiskFile file, Superblock superblock, Action<
         TableNode? child = ReadNode(entry, node.Level - 1, firstPage, same, twinChild);
         if (child is null)
             return false;
-        // A node shared with the other checkpoint's table already has its children attached. A newly read node needs them
-        // attached, even if they are shared.
+        // Link the child to its parent, unless the parent is reused from the other checkpoint's page table and so already has its
+        // children. A parent that was just read from disk needs the link even if the child is reused.
         if (node.Child(index) is null)
             node.Attach(index, child);
         return true;

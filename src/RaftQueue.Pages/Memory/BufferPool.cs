@@ -32,7 +32,7 @@ internal sealed unsafe class BufferPool : IDisposable
     private uint _frameLimit = uint.MaxValue;
     private uint _decommitted; // frames above the limit whose memory was returned to the OS
 
-    // whether _free may contain frames beyond the pool's size limit, which must be moved to _surplus
+    // Whether `_free` may contain page buffers that are beyond the pool's size limit and must be moved to `_surplus`.
     private bool _freeMayHaveSurplus;
     private uint _unused;
 
@@ -68,7 +68,7 @@ internal sealed unsafe class BufferPool : IDisposable
     public static byte* Pointer(nint[] chunks, uint frame) =>
         (byte*)chunks[frame >> FramesPerChunkShift] + ((nuint)(frame & FrameInChunkMask) * PageStore.PageSize);
 
-    /// <summary>Takes a frame, whose content is undefined.</summary>
+    /// <summary>Allocates a frame (the memory for one page) and returns its number. Its content is undefined.</summary>
     public uint Take()
     {
         while (_free.Count > 0)
@@ -106,8 +106,9 @@ internal sealed unsafe class BufferPool : IDisposable
     public bool IsSurplus(uint frame) => frame >= _frameLimit;
 
     /// <summary>
-    /// Moves free frames above the pool's limit from the free list to the surplus list, so that their chunks can be returned to
-    /// the OS. The free list contains such frames after the limit was lowered or a whole chain was returned.
+    /// Moves free frames above the pool's limit from the free list to the surplus list, so that their memory can be returned to
+    /// the OS. The free list contains such frames after the limit was lowered or a linked list of frames was returned to the pool
+    /// at once.
     /// </summary>
     public void SetAsideFree()
     {
@@ -172,8 +173,8 @@ internal sealed unsafe class BufferPool : IDisposable
     }
 
     /// <summary>
-    /// Returns how many frames of a 2 MiB chunk have ever been handed out. Only the last chunk can have others, because new
-    /// frames are handed out only when no earlier one is free.
+    /// Returns how many frames (page buffers) of a 2 MiB chunk have ever been allocated. Only the last chunk can contain
+    /// never-used frames, because those are allocated only when no used frame is free.
     /// </summary>
     private uint FramesIn(uint chunk) => Math.Min(FramesPerChunk, _unused - (chunk << FramesPerChunkShift));
 

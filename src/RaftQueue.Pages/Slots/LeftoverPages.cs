@@ -27,7 +27,10 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
     /// <summary>The number of free slots that may contain pages from an interrupted transfer.</summary>
     public long SlotsHeld { get; } = slots.LeftoverCount;
 
-    /// <summary>How many of the <see cref="SlotsHeld"/> have been scanned.</summary>
+    /// <summary>
+    /// The number of file slots, out of <see cref="SlotsHeld"/>, that have been scanned for pages left by an interrupted
+    /// transfer.
+    /// </summary>
     public long SlotsRead { get; private set; }
 
     /// <summary>
@@ -43,7 +46,7 @@ internal sealed class LeftoverPages(IDiskFile file, SlotFile slots)
             || !slots.TryTakeLeftovers(ref _next, out uint first, out ulong held)
         )
             return false;
-        // These slots are now taken, so no other thread writes to them.
+        // `TryTakeLeftovers` has reserved these file slots, so no other thread writes to them while they are read.
         int skip = BitOperations.TrailingZeroCount(held);
         int count = GroupSlots - BitOperations.LeadingZeroCount(held) - skip;
         Span<byte> blocks = _buffer.AsSpan(0, count * PageStore.PageSize);

@@ -24,7 +24,7 @@ internal sealed class LocalPages(IDiskFile file, TableEntry rootEntry, TableNode
 
     public int CorruptPages => _corrupt.Count;
 
-    /// <summary>Whether verification is complete or not required.</summary>
+    /// <summary>Whether the local pages have all been checked for corruption, or need no such check.</summary>
     public bool IsVerified { get; private set; } = !verify || root is null;
 
     /// <summary>The number of pages to verify, including any that are missing from the table.</summary>

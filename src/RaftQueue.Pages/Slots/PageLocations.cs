@@ -13,7 +13,7 @@ internal sealed class PageLocations
     /// <summary>The number of pages with a location.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Gets the page's location, or an empty entry if it has none.</summary>
+    /// <summary>Gets where the page is stored in the checkpoint file, or an empty entry if no location is recorded.</summary>
     public TableEntry this[uint page]
     {
         get

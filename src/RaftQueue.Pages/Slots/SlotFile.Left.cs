@@ -68,8 +68,8 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Undoes <see cref="TryTakeLeftovers"/> after the slots have been scanned. They count as pages of an interrupted checkpoint
-    /// transfer again, and so stay protected from reuse.
+    /// Undoes <see cref="TryTakeLeftovers"/> after the slots have been scanned. The slots are again marked as holding pages from
+    /// an interrupted checkpoint transfer, which protects them from reuse.
     /// </summary>
     public void HoldAgain(uint first, ulong slots)
     {
@@ -81,8 +81,8 @@ internal sealed partial class SlotFile
     }
 
     /// <summary>
-    /// Assigns a slot left by an interrupted transfer to the checkpoint in progress. Returns false if the slot has been released
-    /// in the meantime.
+    /// Reuses a file slot that an interrupted checkpoint transfer had already filled, by assigning it to the checkpoint in
+    /// progress. Returns false if the slot has been released in the meantime.
     /// </summary>
     public bool TryUseLeftover(uint slot)
     {

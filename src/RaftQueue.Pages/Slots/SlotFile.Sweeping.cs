@@ -8,8 +8,8 @@ internal sealed partial class SlotFile
     private SlotMap[] _kept = []; // immutable maps of the checkpoints that are retained or being read
 
     /// <summary>
-    /// Sets the checkpoints that are retained or being read. Slots that only other checkpoints used become free after
-    /// <see cref="Sweep"/>.
+    /// Sets the checkpoints whose slots in the file must be kept, because they are retained or being read. Slots that none of
+    /// them uses become free after <see cref="Sweep"/>.
     /// </summary>
     public void SetKept(IEnumerable<SlotMap> kept)
     {

@@ -31,8 +31,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     // slots from this one onward are avoided, because the file is to be truncated there
     private uint _runsBelow = uint.MaxValue;
 
-    // the most adjacent free slots worth searching for: a search of the whole file found no more, and no space has been freed
-    // since
+    // The longest run of adjacent free slots that is worth searching for. A search of the whole file found no longer run, and no
+    // space has been freed since.
     private int _run = RunSlots;
     private volatile bool _evicts;
     private uint _slots = (uint)(file.Length / PageStore.PageSize);
@@ -42,7 +42,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
 
     public long UnsyncedBytes => Interlocked.Read(ref _unsynced);
 
-    /// <summary>All slots in use, excluding superblocks. Modified only under the lock.</summary>
+    /// <summary>
+    /// The file's page slots that are in use, excluding the superblocks (the file's headers). Modified only under the lock.
+    /// </summary>
     public SlotMap Busy { get; } = new();
 
     /// <summary>Whether any page has been evicted to the file since it was opened.</summary>
@@ -122,7 +124,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
                 continue;
             if (TryGrow(slots))
                 continue;
-            // The disk is full. A checkpoint must still complete, so that the older one's slots become free for later changes.
+            // The disk is full, so try to reclaim space inside the file. A checkpoint must still complete, because that frees the
+            // previous checkpoint's slots for later changes.
             if (use == SlotUse.Checkpoint ? !_owner.TryReclaimSpace() : !ReleaseLeftovers())
                 return false;
         }
@@ -141,7 +144,8 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
                 return true;
             if (slots + extent > growthLimit || _runsBelow < slots || !_owner.HasSpareDiskSpace || !TryGrow(slots))
             {
-                // Fall back to shorter runs, and remember that so as not to repeat the search and the disk query for every page.
+                // No run of adjacent free slots is long enough, and the file cannot grow. Halve the desired run length and keep
+                // the new value, so that the search and the check for disk space are not repeated for every page.
                 lock (_gate)
                     _run = Math.Max(1, Math.Min(_run, run / 2));
             }
@@ -160,8 +164,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     }
 
     /// <summary>
-    /// Searches for adjacent free slots only in the current and the next segment of <see cref="SearchSlots"/> slots. This is for
-    /// the apply loop, which must neither scan a large file nor wait for it to grow.
+    /// Searches for adjacent free page slots only in the current and the next range of <see cref="SearchSlots"/> slots of the
+    /// file. The search is limited because it runs on the apply loop, which must neither scan a large file nor wait for it to
+    /// grow.
     /// </summary>
     private bool TryTakeRunNear(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
@@ -296,7 +301,9 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
         return store;
     }
 
-    /// <summary>Unregisters a store. Its slots become free after <see cref="Sweep"/>.</summary>
+    /// <summary>
+    /// Unregisters a page store that used this file. The file slots that it occupied become free after <see cref="Sweep"/>.
+    /// </summary>
     public void Close(StoreSlots store)
     {
         lock (_gate)

@@ -9,14 +9,16 @@ namespace RaftQueue.Pages;
 /// </summary>
 internal sealed class SlotMap
 {
-    /// <summary>The number of 64-slot words in a block.</summary>
+    /// <summary>
+    /// The number of 64-bit words in one block of this bitmap. Each bit represents one 4 KiB slot of the checkpoint file.
+    /// </summary>
     public const int BlockWords = 512;
 
     private const int BlockShift = 9;
 
     private ulong[]?[] _blocks = [];
 
-    /// <summary>The number of blocks that may contain slots.</summary>
+    /// <summary>The number of fixed-size blocks into which the bitmap of slots is divided. Some of them may be empty.</summary>
     public int Blocks => _blocks.Length;
 
     public bool Contains(uint slot) => (WordAt(slot >> 6) >> (int)(slot & 63) & 1) != 0;
@@ -44,25 +46,35 @@ internal sealed class SlotMap
         return block < (uint)_blocks.Length && _blocks[block] is { } words ? words[word & (BlockWords - 1)] : 0;
     }
 
-    /// <summary>Adds the slots whose bits are set in <paramref name="slots"/> to a word.</summary>
+    /// <summary>
+    /// Adds up to 64 slots to the set. <c>word</c> is the index of a 64-bit word of the bitmap, and <c>slots</c> holds the bits
+    /// to set in it.
+    /// </summary>
     public void AddToWord(uint word, ulong slots)
     {
         if (slots != 0)
             Writable(word) |= slots;
     }
 
-    /// <summary>Removes the slots whose bits are set in <paramref name="slots"/> from a word.</summary>
+    /// <summary>
+    /// Removes slots from the 64 that start at slot 64 * <c>word</c>. Each bit that is set in <paramref name="slots"/> removes
+    /// one slot.
+    /// </summary>
     public void RemoveFromWord(uint word, ulong slots)
     {
         if ((WordAt(word) & slots) != 0)
             Writable(word) &= ~slots;
     }
 
-    /// <summary>Returns the words of a block. The span may be empty if the block has no slots.</summary>
+    /// <summary>
+    /// Returns one block of the bitmap as 64-bit words, with one bit per slot. The span may be empty if none of the block's slots
+    /// is in the set.
+    /// </summary>
     public ReadOnlySpan<ulong> Block(int block) => block < _blocks.Length ? _blocks[block] : default;
 
     /// <summary>
-    /// Adds slots to a block. <paramref name="words"/> must be empty or have <see cref="BlockWords"/> elements.
+    /// Adds to the set all slots whose bits are set in <c>words</c>, the bitmap for block number <c>block</c>. The span must be
+    /// empty or have <see cref="BlockWords"/> elements.
     /// </summary>
     public void AddBlock(int block, ReadOnlySpan<ulong> words)
     {

@@ -1,6 +1,6 @@
 namespace RaftQueue.Pages;
 
-/// <summary>The purpose for which a slot is taken, other than belonging to a retained checkpoint.</summary>
+/// <summary>What a 4 KiB slot of the checkpoint file is used for while it is not part of a completed checkpoint.</summary>
 internal enum SlotUse
 {
     /// <summary>The slot belongs to the checkpoint being written.</summary>

@@ -9,7 +9,10 @@ internal sealed class StoreSlots
     /// <summary>The slots of pages that were evicted from memory after the last snapshot for a checkpoint was taken.</summary>
     public SlotMap Evicted { get; set; } = new();
 
-    /// <summary>The slots of page copies that are being written ahead of their eviction.</summary>
+    /// <summary>
+    /// The slots that receive copies of changed pages, which are written in the background so that the pages can later be evicted
+    /// without a write.
+    /// </summary>
     public SlotMap WriteBehind { get; } = new();
 
     /// <summary>The slots of pages that belong to the snapshot being checkpointed and are already in the file.</summary>
@@ -25,6 +28,9 @@ internal sealed class StoreSlots
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Checkpoints that the file no longer retains but that the store still reads.</summary>
+    /// <summary>
+    /// The slots of checkpoints that the file no longer retains, but from which this page store still reads pages. They must not
+    /// be reused yet.
+    /// </summary>
     public List<SlotMap> Held { get; } = [];
 }

@@ -90,8 +90,8 @@ internal sealed class ShardApply
     public LogIndex HeldUpTo { get; set; }
 
     /// <summary>
-    /// Whether nothing has been applied, or the state has not yet caught up with what this node held before it started. No
-    /// request is served from such a state.
+    /// Whether no entry has been applied, or this node lost its state and has not yet applied the log up to <c>HeldUpTo</c>. No
+    /// request is served while this is true.
     /// </summary>
     public bool LacksState => Store.AppliedIndex < HeldUpTo || Store.AppliedIndex == LogIndex.Zero;
 
@@ -175,7 +175,8 @@ internal sealed class ShardApply
             return false;
         }
 
-        // Cold pages make entries slow to apply. The time limit lets reads and waiting leases run in between.
+        // Entries are slow to apply if their pages must be read from disk. The time limit lets reads and waiting lease requests
+        // run in between.
         long begin = _node.Clock.MonotonicMicroseconds;
         while (_entries.Take(committed) is { } entry)
         {
@@ -234,8 +235,8 @@ internal sealed class ShardApply
     }
 
     /// <summary>
-    /// Whether a finished checkpoint left work that the last <see cref="MaintainPages"/> did not complete, or applying can resume
-    /// because space is available again.
+    /// Whether the apply loop has more to do for this shard: either <see cref="MaintainPages"/> has not finished cleaning up
+    /// after a checkpoint, or applying was paused for lack of disk space and can now resume.
     /// </summary>
     public bool HasMore => State.Pages.NeedsCleanup || (_waitsForSpace && !IsOutOfSpace);
 
@@ -253,7 +254,8 @@ internal sealed class ShardApply
         if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0)
             _checkpoints.MaintainPages(State, OnPagesMaintained);
         pages.CollectWrittenBatches();
-        // Retry eviction here, because while new work is rejected, no page allocation may occur to trigger it.
+        // Retry a page eviction that failed for lack of disk space. Page allocations normally trigger eviction, but there may be
+        // none while new work is being rejected.
         if (pages.IsShortOfSpace)
             pages.RetryEviction();
         if (pages.NeedsCleanup)
@@ -350,9 +352,9 @@ internal sealed class ShardApply
     private void BeginCheckpoint(LogEntry entry)
     {
         _checkpointIndex = entry.Index;
-        // Skip an outdated checkpoint, or one that would overlap another that is still being written, installed or rolled back.
-        // The counters of log size and apply time since the last checkpoint then keep growing, because a restart would have to
-        // replay the same entries.
+        // Skip this checkpoint if it is outdated, or if another one is still being written, installed or rolled back. In that
+        // case, do not reset the log size and apply time since the last checkpoint, because a restart would still have to replay
+        // those entries.
         if (IsOld(entry.Index) || State.Pages.IsFrozen || !_checkpoints.TryBegin(Shard))
             return;
         _startedCheckpointIndex = entry.Index;

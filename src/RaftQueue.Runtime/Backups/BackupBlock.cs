@@ -34,7 +34,8 @@ internal readonly record struct BackupBlock(BackupBlock.Kinds Kind, ShardId Shar
         Pages = 2,
 
         /// <summary>
-        /// A shard's <see cref="CheckpointInfoCodec"/> record. There is one per shard, in order, after all pages.
+        /// The metadata of a shard's checkpoint, encoded by <see cref="CheckpointInfoCodec"/>. There is one such block per shard,
+        /// in shard order, after all pages.
         /// </summary>
         Checkpoint = 3,
 

@@ -37,7 +37,8 @@ internal sealed class BackupCut(int shards) : IDisposable
         {
             if (name.Level == 0)
                 return JobStore.LastExchangeIndexOf(content);
-            // The root page belongs to the first leaf of the page table, which is reached through the first child of each node.
+            // Descend the page table to the state's root page: take the first child at each level, and then the root page's entry
+            // in the leaf.
             uint child = name.Level == 1 ? PageNumber.Root.Value : 0;
             name = new PageName(name.Level - 1, child, BitConverter.ToUInt64(content, (int)child * sizeof(ulong)));
         }

@@ -52,8 +52,8 @@ internal sealed class BackupCutter(NodeParts parts)
                 return cut;
             if (Failure != NotAppliedReason.None)
                 return null;
-            // Wait before the next attempt, so that the paused messages between shards are delivered. The jitter separates
-            // backups that blocked each other.
+            // Wait before the next attempt, so that the messages between shards that this attempt paused can be delivered. The
+            // jitter keeps concurrent backups from blocking each other again.
             long jitterMs = (long)(SplitMix64.Mix(_holder + (ulong)attempt) % RenewMs);
             await DelayAsync(RenewMs + jitterMs, cancellationToken).ConfigureAwait(false);
         }
@@ -107,7 +107,8 @@ internal sealed class BackupCutter(NodeParts parts)
     }
 
     /// <summary>
-    /// Opens each checkpoint as soon as it is written, before a later one replaces it. Returns null if one is unusable.
+    /// Opens each shard's checkpoint for the backup as soon as it is written, before a later checkpoint replaces it. Returns null
+    /// if any of them cannot be used for the backup.
     /// </summary>
     private async Task<BackupCut?> TryOpenAsync(Marks marks, CancellationToken cancellationToken)
     {

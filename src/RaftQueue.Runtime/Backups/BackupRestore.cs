@@ -112,7 +112,8 @@ public static class BackupRestore
             }
         }
 
-        // A page that the installer rejects here is superseded by a later version in the backup.
+        // The result of `Accept` is ignored: if the installer rejects a page, the backup contains a newer version of that page
+        // further on.
         backup.ReadPages(shard, (page, content) => installer.Accept(page, content));
         if (installer.Outcome == CheckpointOutcome.Writing && !installer.HasAll)
             throw backup.InvalidState();

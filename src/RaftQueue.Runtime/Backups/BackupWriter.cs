@@ -131,8 +131,8 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     }
 
     /// <summary>
-    /// Reads the named pages into the block, each preceded by its level and number. Returns false if the checkpoint is no longer
-    /// retained.
+    /// Reads the next <c>count</c> requested checkpoint pages into the backup's output block, each preceded by its page table
+    /// level and number. Returns false if the checkpoint is no longer retained.
     /// </summary>
     private bool TryRead(ITransferReader reader, int count, out int bytes)
     {

@@ -82,8 +82,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Returns whether a shard's file was found to be corrupt or diverged, so that none of its pages may be reused without
-    /// verification.
+    /// Returns whether a shard's checkpoint file was found to be corrupt or to differ from the other nodes' state. If so, none of
+    /// its pages may be reused without verification.
     /// </summary>
     public bool NeedsRepair(ShardId shard)
     {
@@ -99,8 +99,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Records a problem in a marker file for the next start. Returns false and logs an error if the disk is too full to create
-    /// the file; a caller that keeps running must retry. Any other failure throws, and the process must then stop. Thread-safe.
+    /// Creates a marker file that records a problem with the shard's state, so that the node finds it at its next start. Returns
+    /// false and logs an error if the disk is too full to create the file; a caller that keeps running must retry. Any other
+    /// failure throws, and the process must then stop. Thread-safe.
     /// </summary>
     public bool TryMark(ShardId shard, StateMark mark)
     {
@@ -121,8 +122,8 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Records that every page has just been verified and that no remaining checkpoint has a corrupt page. Called before the
-    /// loops start.
+    /// Clears the shard's in-memory corruption flags, after every page of its remaining checkpoints has been verified as intact.
+    /// Called at startup, before the node's loops run.
     /// </summary>
     public void AllPagesVerified(ShardId shard)
     {
@@ -190,8 +191,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Makes the next start roll back to the last state that a majority agreed on. Returns false if this start already did so or
-    /// the disk is too full for the marker.
+    /// Writes a marker file that makes the next start roll back to the last checkpoint whose hash a majority agreed on, and
+    /// replay the log from there. Returns false if the node already rolled back when it last started, or if the disk is too full
+    /// for the marker.
     /// </summary>
     public bool TryMarkForReplay(ShardId shard)
     {
@@ -202,9 +204,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     }
 
     /// <summary>
-    /// Records that a majority agrees with the checkpoint at this index. That checkpoint and the log after it are retained until
-    /// a later one is agreed. If it is later than the checkpoint that the node rolled back to, the next checkpoint clears the
-    /// replay marker.
+    /// Records that a majority has the same state as the checkpoint at this index. That checkpoint and the log after it are
+    /// retained until a later one is agreed. If the node rolled back to an earlier checkpoint to rebuild its state from the log,
+    /// the next checkpoint clears the on-disk marker of that rebuild.
     /// </summary>
     public void Agreed(ShardId shard, LogIndex index)
     {
@@ -257,7 +259,10 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             return _inDoubt[shard.Value] ? null : _files[shard.Value]?.OpenReader();
     }
 
-    /// <summary>Opens a shard's newest checkpoint for local use, even if the state may differ from the majority's.</summary>
+    /// <summary>
+    /// Opens a shard's newest checkpoint for this node's own use, even if its state is suspected of differing from that of the
+    /// majority of nodes.
+    /// </summary>
     public CheckpointReader? OpenOwnReader(ShardId shard)
     {
         lock (_gate)

@@ -3,12 +3,15 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A job of the checkpoint loop that runs in bounded slices.</summary>
+/// <summary>
+/// A background task of the loop that writes checkpoints. It runs in short slices, so that the loop's other tasks can run in
+/// between.
+/// </summary>
 internal interface ICheckpointJob
 {
     /// <summary>
-    /// Runs one slice. Returns the monotonic time of the next slice (a time in the past means immediately), or
-    /// <see cref="Primitives.ILoopBody.Never"/> when the job is done.
+    /// Runs one short step (slice) of this background task. Returns the monotonic time of the next step (a time in the past means
+    /// immediately), or <see cref="Primitives.ILoopBody.Never"/> when the task is done.
     /// </summary>
     long RunSlice(long nowMicroseconds);
 }
@@ -27,8 +30,8 @@ internal sealed class MaintainPagesJob(PageStore pages, Action<bool> done) : ICh
 }
 
 /// <summary>
-/// Marks a shard's state as corrupt while the node keeps running. The job is posted for every detection, and retries for as long
-/// as the disk is too full to create the marker.
+/// A background task that creates the marker file that records a shard's state as corrupt, while the node keeps running. It is
+/// posted whenever corruption is detected, and retries for as long as the disk is too full to create the file.
 /// </summary>
 internal sealed class MarkCorruptJob(CheckpointLoop loop, CheckpointFiles files, ShardId shard) : ICheckpointJob
 {
@@ -48,7 +51,7 @@ internal sealed class MarkCorruptJob(CheckpointLoop loop, CheckpointFiles files,
     }
 }
 
-/// <summary>A short action that runs after the jobs that are already queued.</summary>
+/// <summary>A short action that runs on the checkpoint loop after the work that is already queued there.</summary>
 internal sealed class CheckpointTask(Action action) : ICheckpointJob
 {
     public long RunSlice(long nowMicroseconds)

@@ -27,7 +27,8 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     public bool IsBusy(ShardId shard) => Volatile.Read(ref _busy[shard.Value]) != 0;
 
     /// <summary>
-    /// Releases the claim that <see cref="TryBegin"/> made on the shard, whether or not the checkpoint succeeded.
+    /// Marks the shard as no longer writing or installing a checkpoint, whether or not the checkpoint succeeded. This undoes
+    /// <see cref="TryBegin"/>.
     /// </summary>
     public void End(ShardId shard) => Volatile.Write(ref _busy[shard.Value], 0);
 
@@ -35,7 +36,8 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     public void Write(FrozenPages frozen) => Post(new WriteCheckpointJob(node, this, replicas, files, frozen));
 
     /// <summary>
-    /// Disposes a replaced state after the queued jobs, which may still read its pages. Called on the apply loop.
+    /// Disposes a shard state that has been replaced. The disposal is queued behind the checkpoint loop's pending tasks, which
+    /// may still read that state's pages. Called on the apply loop.
     /// </summary>
     public void Retire(ShardState state) => Post(new CheckpointTask(state.Pages.Dispose));
 
@@ -51,7 +53,9 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         Handle?.Wake();
     }
 
-    /// <summary>Schedules a job to be queued at the given time. Must be called on this loop.</summary>
+    /// <summary>
+    /// Schedules a background task to be queued on the checkpoint loop at the given time. Must be called on that loop.
+    /// </summary>
     public void PostLater(ICheckpointJob job, long atMicroseconds) => _scheduled.Add((job, atMicroseconds));
 
     public long RunOnce()
@@ -59,8 +63,9 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
         long now = node.Clock.MonotonicMicroseconds;
         foreach (ICheckpointJob job in _inbox.TakeAll())
         {
-            // These two jobs bypass the queue and run between the slices of a long job. Otherwise the apply loop would have to
-            // sync the file itself, and a corruption marker might not be written before the process dies.
+            // Page maintenance and corruption marking bypass the job queue and run between the steps of a long job. Otherwise the
+            // apply loop would have to sync the checkpoint file itself, and the corruption marker might not be written before the
+            // process dies.
             if (job is MaintainPagesJob or MarkCorruptJob)
                 job.RunSlice(now);
             else

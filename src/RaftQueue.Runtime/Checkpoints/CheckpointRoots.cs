@@ -68,8 +68,8 @@ internal sealed class CheckpointRoots
     public LogIndex Agreed { get; private set; }
 
     /// <summary>
-    /// Returns the highest log index at or after which this node and all given voters have a checkpoint, or zero if any of them
-    /// has reported none.
+    /// Returns the index of the newest checkpoint of whichever node is furthest behind, among this node and the given voters.
+    /// Returns zero if any of them has no known checkpoint.
     /// </summary>
     public LogIndex HeldByAll(IEnumerable<NodeId> others)
     {
@@ -93,9 +93,9 @@ internal sealed class CheckpointRoots
             );
 
     /// <summary>
-    /// Returns whether voters reported a checkpoint that this node skipped, and no majority agrees on the hash of that checkpoint
-    /// or a later one. A node that wrote it may have stopped serving requests because of a conflicting hash that another node
-    /// reported before restarting, and only a new checkpoint can resolve that.
+    /// Returns whether a new checkpoint is needed because voters reported one that this node skipped, and no majority agrees on
+    /// the hash of that checkpoint or a later one. A node that wrote it may have stopped serving requests after seeing a
+    /// conflicting hash from a node that has since restarted. Only comparing a new checkpoint lets it resume.
     /// </summary>
     public bool IsUndecidedElsewhere(IReadOnlyList<MemberInfo> voters)
     {

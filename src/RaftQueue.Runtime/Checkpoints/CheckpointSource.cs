@@ -5,9 +5,9 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Serves the pages of this node's newest checkpoints to peers. An open checkpoint pins its space in the file, so the number of
-/// readers is limited, and a checkpoint that only its reader retains is dropped after a minute. The receiver then continues with
-/// the next checkpoint.
+/// Serves the pages of this node's newest checkpoints to peers. A checkpoint's space in the file cannot be reused while a peer
+/// reads it, so the number of readers is limited. For the same reason, an outdated checkpoint is kept for a reader for only a
+/// minute, after which the peer continues with a newer one.
 /// </summary>
 /// <param name="log">Receives errors about unreadable pages.</param>
 /// <param name="onCorruption">
@@ -96,7 +96,8 @@ internal sealed class CheckpointSource(
         ShardId shard = reader.Info.Shard;
         if (isFirst)
             log.Error($"shard {shard}: a read for a peer found a corrupt checkpoint: {reader.Corruption}");
-        // Corruption needs no repair if the checkpoint is retained only for this reader, because the node does not depend on it.
+        // If the checkpoint has been superseded and is kept only for this reader, its corruption needs no repair, because the
+        // node no longer depends on it.
         if (!Retains(reader.Info))
             return;
         onCorruption(shard, corrupt);

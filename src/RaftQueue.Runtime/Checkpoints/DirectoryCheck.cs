@@ -62,8 +62,8 @@ public static class DirectoryCheck
         }
         else if (newest > log.LastIndex)
         {
-            // The log normally ends before the newest checkpoint right after that checkpoint was fetched from a peer, so this is
-            // only a note. Other causes cannot be detected from this disk alone.
+            // It is normal for the log to end before the newest checkpoint if that checkpoint was just fetched from a peer. This
+            // disk alone cannot show whether there is another cause, so report a note instead of an error.
             notes.Add($"shard {log.Shard}: the log ends at {log.LastIndex}, before the newest checkpoint");
         }
     }

@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Installs a checkpoint that was fetched from a peer. Its page table is written and everything is made durable, then the state
-/// is loaded and handed to Raft and to the apply loop, which stays below the checkpoint's index in the meantime.
+/// Installs a checkpoint that was fetched from a peer. It writes the page table, syncs the file, loads the state and passes it to
+/// Raft and the apply loop. Until then, the apply loop may apply only entries before the checkpoint's index.
 /// </summary>
 internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles files, ShardApply apply, ShardTransfer transfer)
     : ICheckpointJob
@@ -36,7 +36,8 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
             case Hold.Requested:
                 return nowMicroseconds + PollMicroseconds;
             case Hold.Refused:
-                // The log caught up while the checkpoint was being transferred.
+                // The checkpoint is no longer needed, because this node caught up from the log while the checkpoint was being
+                // transferred.
                 transfer.End();
                 return ILoopBody.Never;
             default:
@@ -55,7 +56,10 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
         }
     }
 
-    /// <summary>Returns whether the pages hold the announced state rather than that of another shard or index.</summary>
+    /// <summary>
+    /// Returns whether the pages received from a peer contain the shard, log index and state hash that the peer announced for its
+    /// checkpoint.
+    /// </summary>
     public static bool MatchesAnnouncedState(CheckpointInstaller installer)
     {
         CheckpointInfo info = installer.Info!;

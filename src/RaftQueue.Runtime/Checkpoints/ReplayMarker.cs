@@ -12,7 +12,10 @@ internal static class ReplayMarker
 {
     private const string Prefix = "again-";
 
-    /// <summary>Returns the lowest marked index, or null if there is no marker.</summary>
+    /// <summary>
+    /// Returns the index of the checkpoint from which the log must be replayed, or null if there is no marker file. If there are
+    /// several files, returns the lowest index.
+    /// </summary>
     public static LogIndex? Read(IDisk disk, string shardDirectory) => disk.ListFiles(shardDirectory).Select(IndexIn).Min();
 
     /// <inheritdoc cref="StateMark.TryCreate"/>

@@ -24,18 +24,20 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
     public long LastStampMs { get; private set; }
 
-    /// <summary>The cluster's initial membership, if its first entry has not been stored here yet.</summary>
+    /// <summary>
+    /// The cluster's initial membership, or null once this node has stored the first log entry, which records that membership.
+    /// </summary>
     public MembershipRecord? Bootstrap { get; private set; }
 
     /// <summary>
-    /// If the shard's checkpoints are unusable and its state starts empty, the last index of its log, which must be applied again
-    /// before the state may be read. Otherwise zero.
+    /// Normally zero. If the shard's checkpoints are unusable, its state starts empty and this is the last index of its log. The
+    /// state must not be read until the log has been applied again up to that index.
     /// </summary>
     public LogIndex HeldUpTo { get; private set; }
 
     /// <summary>
-    /// If not null, the log is intact and starts after this index, but the preceding state is corrupt. A peer's checkpoint at or
-    /// after this index replaces it.
+    /// The minimum index of the checkpoint that must be fetched from a peer, because the local state is corrupt. The local log is
+    /// intact and starts after this index. Null if no such checkpoint is needed.
     /// </summary>
     public LogIndex? StateNeeded { get; private set; }
 
@@ -66,7 +68,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
                 store.AppliedIndex == info.Index && store.StateHash == info.StateHash,
                 "a checkpoint's state matches its metadata"
             );
-            // the loops read this value at startup, so read it here, where a corrupt page can still be handled
+            // The loops read this value at startup. Read it here first, because a corrupt page can still be handled at this
+            // point.
             _ = store.NextDueMs;
             return (new ShardState(pages, store, membership), info);
         }
@@ -165,9 +168,9 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     }
 
     /// <summary>
-    /// Returns the metadata of the corrupt or missing checkpoint from which the log continues, which is all that Raft needs to
-    /// keep the log. Discarding the log could lose a committed entry if the other nodes that store it did the same. Returns null
-    /// if no checkpoint matches, or if the complete log is available for replay.
+    /// Finds the metadata of the corrupt or missing checkpoint from which the log continues. With that metadata, Raft can keep
+    /// the log; discarding the log could lose a committed entry if the other nodes that store the entry did the same. Returns
+    /// null if no checkpoint matches, or if the complete log is available for replay.
     /// </summary>
     private CheckpointInfo? KeepLog(IStoredLog log)
     {
@@ -193,8 +196,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
     /// <summary>
     /// Returns the index of the oldest local checkpoint from which the log can be replayed, or zero if replay would start from
-    /// the empty state. That state is known to be correct, because the log is truncated only up to a checkpoint whose hash a
-    /// majority agreed on.
+    /// the empty state. The state at the returned index is known to be correct, because the log is truncated only up to a
+    /// checkpoint whose hash a majority agreed on.
     /// </summary>
     private LogIndex LogBaseIndex(CheckpointFile file)
     {

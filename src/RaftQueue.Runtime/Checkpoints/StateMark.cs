@@ -15,7 +15,8 @@ internal sealed class StateMark(string name)
     public static StateMark Corrupt { get; } = new("damaged");
 
     /// <summary>
-    /// The state in this directory differs from the cluster's and must not be used until a peer's state has replaced it.
+    /// Marks a shard whose local state differs from the cluster's. That state must not be used until a peer's state has replaced
+    /// it.
     /// </summary>
     public static StateMark Repair { get; } = new("repair");
 

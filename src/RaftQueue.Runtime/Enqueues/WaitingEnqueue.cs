@@ -20,7 +20,8 @@ internal sealed class WaitingEnqueue(
     public byte[] Queue => queue;
 
     /// <summary>
-    /// The number of queue slots that the enqueue needs. A job that duplicates an existing job's unique key needs none.
+    /// The number of jobs for which the queue must have capacity before the enqueue can proceed. A job that duplicates an
+    /// existing job's unique key does not count.
     /// </summary>
     public int Jobs { get; private set; }
 

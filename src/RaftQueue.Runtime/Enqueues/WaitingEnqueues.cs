@@ -4,9 +4,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// This node's enqueues that wait for capacity in one shard's queues (<c>onFull: wait</c>), in no particular order. Between two
-/// checks, no more jobs are released than there was capacity for, so that thousands of waiters do not compete for one free slot.
-/// Used on the apply loop.
+/// The enqueue requests on this node that wait for capacity in one shard's full queues (<c>onFull: wait</c>), in no particular
+/// order. Free capacity is checked periodically, and only as many jobs as fit may proceed until the next check, so that thousands
+/// of requests do not compete for one free slot. Used on the apply loop.
 /// </summary>
 internal sealed class WaitingEnqueues(ShardApply apply)
 {

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>A lease request that waits on the leader.</summary>
+/// <summary>A long-polling lease request that the leader keeps open until jobs are available or its wait ends.</summary>
 internal sealed class LeaseWaiter
 {
     private const int OwnBytes = 400;
@@ -33,12 +33,14 @@ internal sealed class LeaseWaiter
     /// <summary>Whether the lease command has been proposed but not yet applied.</summary>
     public bool InFlight { get; set; }
 
-    /// <summary>The queue whose jobs the command in flight expects to lease.</summary>
+    /// <summary>
+    /// While this request's lease command is proposed but not yet applied, the queue from which it is expected to lease jobs.
+    /// </summary>
     public WaitingQueue? InFlightQueue { get; set; }
 
     /// <summary>
-    /// The request's linked list node among the requests that accept jobs before their due time, or null if it does not accept
-    /// them.
+    /// This lease request's node in the linked list of waiting requests that accept jobs before their due time
+    /// (<c>pullAheadMs</c>), or null if the request accepts only due jobs.
     /// </summary>
     public LinkedListNode<LeaseWaiter>? PullAheadNode { get; set; }
 

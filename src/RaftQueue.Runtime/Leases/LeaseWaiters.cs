@@ -42,7 +42,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
 
-    // queues that may have a job that needs several rate or concurrency limit permits, which must be reserved for it
+    // Queues that may have a job that needs permits from several limits at once. Permits are reserved for such a job so that it
+    // is not starved, and waiting lease requests must renew the reservation.
     private readonly HashSet<WaitingQueue> _reserving = [];
     private long _reservationsCheckedAt;
     private Term _term;
@@ -62,7 +63,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             return;
         _term = term;
         _clock = clock;
-        // The origin nodes resend these requests to the new leader, which responds to them.
+        // This node's leadership has changed, so drop all waiting lease requests. The nodes that received them from clients
+        // resend them to the new leader, which responds to them.
         foreach (LeaseWaiter waiter in _byRequest.Values)
             waiter.IsCompleted = true;
         _byRequest.Clear();
@@ -87,7 +89,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
         if (_byRequest.TryGetValue((origin, number), out LeaseWaiter? known))
         {
-            // This is a resent request, whose wait may have been shortened.
+            // This request is already waiting and was resent, possibly with a shorter wait. Keep the earlier deadline.
             _byDeadline.Add(known, Math.Min(waitUntilMicroseconds, known.WaitUntilMicroseconds));
             return;
         }
@@ -118,7 +120,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Returns whether another request fits. Requests that list many queues must leave a quarter of the memory for the others.
+    /// Returns whether another waiting lease request fits within the limits on count and memory. A request that lists many queues
+    /// is accepted only if a quarter of the memory remains free for smaller requests.
     /// </summary>
     private bool HasCapacityFor(int bodyBytes)
     {
@@ -161,7 +164,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         {
             if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter))
                 OnCommandApplied(waiter, grant.Code);
-            // The granted request's idempotency key is unknown here, so recheck all waiting requests that have a key.
+            // Jobs were granted to a request that is not waiting here, so its idempotency key is unknown. Any waiting request
+            // that has a key could be a retry of it, so recheck them all.
             else if (grant.Code == ResultCode.Ok)
                 _wokenRetries.UnionWith(_byKey.Values);
         }
@@ -174,9 +178,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Rechecks all waiting lease requests after a peer's checkpoint replaced unapplied entries, which can happen even on a
-    /// leader whose apply loop is far behind. It is unknown which queues received jobs in those entries and how their lease
-    /// commands ended. If a request is granted jobs twice as a result, the node that received it revokes one of the grants.
+    /// Rechecks all waiting lease requests after this node installed a peer's checkpoint instead of applying some log entries,
+    /// which can happen even on a leader whose apply loop is far behind. The node cannot know which queues received jobs in the
+    /// skipped entries, or how the lease commands in them ended. If a request is granted jobs twice as a result, the node that
+    /// received it revokes one of the grants.
     /// </summary>
     public void StateReplaced()
     {
@@ -217,8 +222,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Sends an expired request its empty response, unless a job has become available. Called when the leadership has been
-    /// confirmed and the state has reached the read index.
+    /// Responds with no jobs to a lease request whose wait has ended, unless a job has become available. Called once this node
+    /// has confirmed that it is still the leader and has applied the log up to the read index.
     /// </summary>
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
@@ -252,8 +257,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Called when the leadership could not be confirmed in time for an empty response. The confirmation is retried as long as
-    /// this node is the leader.
+    /// Called when this node could not confirm its leadership in time, which it must do before responding to a lease request with
+    /// no jobs. The confirmation is retried as long as this node is the leader.
     /// </summary>
     public void Unconfirmed(LeaseWaiter waiter)
     {
@@ -304,8 +309,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Handles an applied lease command. If it got no jobs, its queues are checked again, because the request was skipped for
-    /// jobs that arrived while it was in flight.
+    /// Called when a waiting request's lease command has been applied. If the command got no jobs, the request's queues are
+    /// checked again, because jobs that arrived while the command was in flight were not offered to this request.
     /// </summary>
     private void OnCommandApplied(LeaseWaiter waiter, ResultCode code)
     {
@@ -375,9 +380,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Renews the reservation of rate or concurrency limit permits for a job in this queue that needs several. A reservation
-    /// lasts only while lease commands in the log show that a worker wants the job, so a waiting lease request is proposed even
-    /// if it cannot get a job yet.
+    /// Keeps limit permits reserved for a job in this queue that needs permits from several limits at once. A reservation expires
+    /// unless lease commands in the log show that a worker still wants jobs, so this proposes a waiting lease request even though
+    /// it cannot get a job yet.
     /// </summary>
     private void RenewReservation(WaitingQueue queue)
     {
@@ -407,7 +412,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         }
     }
 
-    /// <summary>Proposes the waiting retries of a granted request, so that they receive the same result.</summary>
+    /// <summary>
+    /// After a lease request has been granted, proposes the waiting retries of that request, so that they receive the same
+    /// result.
+    /// </summary>
     private void WakeRetries(LinkedList<LeaseWaiter> retries)
     {
         foreach (LeaseWaiter waiter in retries)
@@ -418,9 +426,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Offers the jobs that earlier lease commands left unleased to the waiting requests that accept jobs before their due time,
-    /// in arrival order. It stops at the first request that finds nothing, so that an entry does not cost a scan of all requests.
-    /// A periodic scan checks the remaining requests within 10 ms.
+    /// Offers the remaining jobs, in arrival order, to the waiting lease requests that accept jobs before their due time
+    /// (<c>pullAheadMs</c>). It stops at the first request that finds no job, to avoid scanning all requests after every log
+    /// entry. A periodic scan checks the rest within 10 ms.
     /// </summary>
     private void WakePullingAhead()
     {
@@ -445,8 +453,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Proposes the requests that accept jobs before their due time, if a job is now due soon enough for them. The next scan
-    /// resumes where this one stopped.
+    /// Proposes the waiting lease requests that accept jobs before their due time (<c>pullAheadMs</c>), if a job is now due soon
+    /// enough for them. Each call checks a limited number, and the next call resumes where this one stopped.
     /// </summary>
     private void ScanPullAhead()
     {
@@ -512,18 +520,20 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private long Available(WaitingQueue queue) => apply.Store.LeasableCount(queue.Name) - queue.InFlightJobs;
 
     /// <summary>
-    /// Returns whether the queue has a job for the request after <paramref name="taken"/> jobs go to other requests.
+    /// Returns whether the queue would still have a job for this waiting lease request after other requests have taken
+    /// <paramref name="taken"/> jobs.
     /// </summary>
     private bool CanLease(LeaseWaiter waiter, WaitingQueue queue, long taken)
     {
-        // The state's clock advances only with entries, so add the time since the last entry to how early the request accepts
-        // jobs.
+        // The job store's time advances only when an entry is applied. Add the time since the last entry to `PullAheadMs`, which
+        // is how long before their due time the request accepts jobs.
         long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, _clock!.NowMs - apply.Store.LastTimestampMs);
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
 
     /// <summary>
-    /// Clears the in-flight state and makes the jobs that the command did not lease available to other requests.
+    /// Records that the waiter's proposed lease command is no longer pending. Any jobs that the command was expected to take but
+    /// did not lease become available to other waiting requests.
     /// </summary>
     private void ClearInFlight(LeaseWaiter waiter)
     {
@@ -539,8 +549,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         if (waiter.Confirming)
             return;
-        // If the request's lease command is already proposed, its result decides the outcome. If it returns no jobs, the wait
-        // ends then.
+        // The lease request's wait has ended. If a lease command was already proposed for the request, let that command's result
+        // complete it, even if the result has no jobs.
         waiter.IsDue = waiter.InFlight;
         if (waiter.IsDue)
             return;

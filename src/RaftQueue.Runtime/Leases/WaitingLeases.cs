@@ -20,7 +20,9 @@ internal sealed class WaitingLeases(NodeShared node)
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<ReadOnlyMemory<byte>>> _pending = [];
     private ulong _last = node.FirstNumber;
 
-    /// <summary>Returns the lease commands of this node and of the peers that respond in time.</summary>
+    /// <summary>
+    /// Returns the encoded lease requests that are waiting for jobs on this node and on each peer that responds in time.
+    /// </summary>
     public async Task<ReadOnlyMemory<byte>[]> ReadAsync(IReadOnlyList<NodeId> peers, CancellationToken cancellationToken) =>
         [LocalLeases(), .. await Task.WhenAll(peers.Select(peer => QueryAsync(peer, cancellationToken))).ConfigureAwait(false)];
 

@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The step that a leader takes each time it receives a <see cref="ClusterChange"/>. Runs on the replica loop.</summary>
+/// <summary>
+/// Advances a membership change or leadership transfer by one step each time the leader receives the <see cref="ClusterChange"/>
+/// request, which is resent until it is done. Runs on the replica loop.
+/// </summary>
 internal static class ClusterChangeStep
 {
     /// <summary>

@@ -51,7 +51,7 @@ internal sealed class ClusterChanges(NodeShared node)
         }
     }
 
-    /// <summary>Handles a change from a peer that considers this node the leader.</summary>
+    /// <summary>Handles an operator's cluster change that a peer forwarded because it considers this node the leader.</summary>
     public void OnRequest(
         NodeId peer,
         ShardReplica shard,

@@ -60,8 +60,9 @@ internal sealed class Removal(NodeShared node)
     }
 
     /// <summary>
-    /// As the leader, notifies connected nodes that are not members. This includes a removed node that was added again but still
-    /// has its old data directory, because there is no way to verify that the data belongs to this cluster.
+    /// As the leader, notifies each connected node that is not a member that it has been removed. A removed node that was added
+    /// again but still has its old data directory is notified too, because there is no way to verify that its data belongs to
+    /// this cluster.
     /// </summary>
     public void NotifyNonMembers(ShardReplica shard, PeerTable peers)
     {

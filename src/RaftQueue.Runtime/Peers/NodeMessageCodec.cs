@@ -22,7 +22,7 @@ internal static class NodeMessageCodec
         return node.Network.Send(to, FrameKind.Forward, shard, urgent: true, buffer.WrittenSpan);
     }
 
-    /// <summary>Writes the kind and the leading numbers of a message.</summary>
+    /// <summary>Writes the start of a message: its kind, followed by its integer fields.</summary>
     public static void Write(PooledBuffer into, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
         into.Write([(byte)kind]);
@@ -33,7 +33,7 @@ internal static class NodeMessageCodec
         }
     }
 
-    /// <summary>Returns the numbers that follow the kind byte.</summary>
+    /// <summary>Returns the integer fields of a message, which follow the first byte (the message kind).</summary>
     public static ulong[] NumbersOf(ReadOnlySpan<byte> payload)
     {
         ulong[] numbers = new ulong[MaxNumbers];

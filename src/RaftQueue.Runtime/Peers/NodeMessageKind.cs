@@ -52,11 +52,12 @@ internal enum NodeMessageKind : byte
     /// </summary>
     CheckpointRoots = 11,
 
-    /// <summary>To all peers: a query for their clients' open lease requests. Payload: number u64.</summary>
+    /// <summary>To all peers: asks for the lease requests that are waiting on each peer. Payload: request number u64.</summary>
     Waiting = 12,
 
     /// <summary>
-    /// To the requester: the open lease requests. Payload: number u64, then the concatenated lease command bodies.
+    /// The reply to a <c>Waiting</c> query: the open lease requests of the sender's clients. Payload: the query's number u64,
+    /// then the concatenated lease command bodies.
     /// </summary>
     WaitingReply = 13,
 

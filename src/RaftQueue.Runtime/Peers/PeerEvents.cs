@@ -114,7 +114,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
     /// <summary>Passes a peer's messages to Raft. Runs on the replica loop.</summary>
     private void Step(NodeId peer, List<Message> messages, long nowMicroseconds)
     {
-        // Drop a frame whose connection has closed in the meantime. Raft tolerates this like any late message.
+        // Drop the messages if the peer's connection has closed since they arrived. Raft tolerates lost messages.
         if (replica.Peers.HandshakeOf(peer) is not { } handshake)
             return;
         foreach (Message message in messages)

@@ -64,8 +64,8 @@ internal sealed class JobWatches(ShardApply apply, NodeShared node)
     }
 
     /// <summary>
-    /// Rechecks all watched jobs after a checkpoint replaced entries, because it is unknown which jobs those entries finished or
-    /// removed.
+    /// Rechecks all jobs that clients are waiting for, after this node has installed a checkpoint instead of applying log
+    /// entries. The skipped entries may have finished or removed any of those jobs.
     /// </summary>
     public void StateReplaced()
     {

@@ -27,7 +27,9 @@ internal abstract class PendingRead(ShardId shard, long arrivedMicroseconds)
     public virtual bool TryGiveUp(ReadOutcome outcome) => false;
 }
 
-/// <summary>A client's read. Thread-safe; the first completion wins.</summary>
+/// <summary>
+/// A read that a client has requested. Thread-safe; if it is completed more than once, only the first result counts.
+/// </summary>
 internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds, TaskCompletionSource<ReadOutcome> completion)
     : PendingRead(shard, arrivedMicroseconds)
 {

@@ -75,7 +75,10 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         replica.Raft.RequestRead(context, nowMicroseconds / 1000);
     }
 
-    /// <summary>Handles Raft's result for a round that this node started as the leader.</summary>
+    /// <summary>
+    /// Handles Raft's decision on a read index request that this node started as the leader, whether for its own reads, for a
+    /// follower's, or to sample the voters' clocks.
+    /// </summary>
     public void Decided(in ReadResult result, long nowMicroseconds)
     {
         if (result.Context == _clockContext)
@@ -124,7 +127,8 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Requeues the reads of all rounds in flight, which will get no response after a change of leader or term.
+    /// Requeues the reads that are waiting for a leadership confirmation already in flight, which will get no response after a
+    /// change of leader or term.
     /// </summary>
     public void LeaderChanged()
     {
@@ -136,7 +140,10 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         _notBefore = 0;
     }
 
-    /// <summary>Fails reads that have waited too long and retries rounds whose response appears to be lost.</summary>
+    /// <summary>
+    /// Fails linearizable reads that have waited too long for the leader, and retries read index requests whose response appears
+    /// to be lost.
+    /// </summary>
     public void Expire(long nowMicroseconds)
     {
         foreach ((ulong context, ReadBatch batch) in _local)

@@ -96,7 +96,10 @@ internal sealed class CorruptPageTracker(
         /// <summary>The corrupt pages that are waiting for a repair attempt.</summary>
         public HashSet<PageName> Pages { get; } = [];
 
-        /// <summary>The repair in progress, or null. Other threads read it too.</summary>
+        /// <summary>
+        /// The repair of corrupt pages that is in progress, or null if there is none. This property is also read from other
+        /// threads.
+        /// </summary>
         public PageRepair? Running { get; set; }
 
         public long NotBefore { get; set; }

@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The hashes that other voters reported for one index. Bounded by the number of voters.</summary>
+/// <summary>The state hashes that other voters reported for one log index, at most one per voter.</summary>
 internal sealed class HashVotes
 {
     private readonly Dictionary<NodeId, ulong> _reported = [];
@@ -44,7 +44,9 @@ internal sealed class HashVotes
 /// <summary>The result of comparing this node's hash at an index with those of the other voters.</summary>
 internal enum HashVerdict
 {
-    /// <summary>No voter disagrees, but too few are known to agree.</summary>
+    /// <summary>
+    /// Undecided: no voter has reported a different hash, but too few have reported the same one to form a majority.
+    /// </summary>
     Open,
 
     /// <summary>A majority of the voters has the same hash as this node.</summary>

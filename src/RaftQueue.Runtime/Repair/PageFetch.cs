@@ -71,8 +71,9 @@ internal sealed class PageFetch(NodeShared node, ITransferClient client, ShardTr
     }
 
     /// <summary>
-    /// Targets the checkpoint that the peer currently offers. Different checkpoints are never mixed: the result consists of
-    /// exactly the pages in this checkpoint's table, even if some were fetched for an earlier one.
+    /// Makes the checkpoint that the peer currently offers the one to fetch, or returns false if it is unusable. Pages fetched
+    /// for an earlier checkpoint are reused only if this checkpoint's page table lists them, so different checkpoints are never
+    /// mixed.
     /// </summary>
     private bool TrySetTarget(NodeId from, ReadOnlySpan<byte> offered, LogIndex atLeast)
     {

@@ -50,7 +50,7 @@ internal sealed class PageRepair(
     /// <summary>The task of the running repair. It never faults, and is a completed task before the repair starts.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
-    /// <summary>The pages that no peer had. Valid after the repair has ended.</summary>
+    /// <summary>The corrupt pages that could not be fetched from any peer. Valid after the repair has ended.</summary>
     public IReadOnlyList<PageName> Remaining => _remaining;
 
     /// <summary>The exception from a bug or a disk failure, if any. Valid after the repair has ended.</summary>

@@ -102,9 +102,9 @@ internal sealed class ShardTransfer(
     }
 
     /// <summary>
-    /// Takes exclusive use of the shard's checkpoint file until <see cref="End"/>. It verifies the pages left by an earlier
-    /// transfer, and the local pages if any may be corrupt, and then fetches until the checkpoint is complete or no peer has
-    /// more. Runs on the checkpoint loop.
+    /// Runs one step of the checkpoint transfer on the checkpoint loop. The transfer has exclusive use of the shard's checkpoint
+    /// file until <see cref="End"/>. It verifies the pages left by an earlier transfer, and the local pages if any may be
+    /// corrupt, and then fetches pages until the checkpoint is complete or no peer has more.
     /// </summary>
     public long RunSlice(long nowMicroseconds)
     {
@@ -135,7 +135,10 @@ internal sealed class ShardTransfer(
         return ILoopBody.Never;
     }
 
-    /// <summary>Ends the transfer and releases the shard's checkpoint file.</summary>
+    /// <summary>
+    /// Ends the checkpoint transfer. If <c>releasesClaim</c> is true, also gives up the exclusive use of the shard's checkpoint
+    /// file, so that other checkpoint work can start.
+    /// </summary>
     public void End(Exception? failure = null, bool releasesClaim = true)
     {
         Installer?.Dispose();
@@ -239,7 +242,8 @@ internal sealed class ShardTransfer(
     }
 
     /// <summary>
-    /// Clears the status of a finished transfer that has not been requested again for a while. Called on the replica loop.
+    /// Removes the reported status of a checkpoint transfer some time after it has ended, if no new transfer has started. Called
+    /// on the replica loop.
     /// </summary>
     public void ClearStatus() => apply.Link.Transfer = null;
 }

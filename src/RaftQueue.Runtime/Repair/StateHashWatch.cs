@@ -16,8 +16,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     private const long ReplayAfterMs = 30_000;
 
     /// <summary>
-    /// The number of hash comparison rounds after startup before the state may be served to peers. The first round runs at
-    /// startup and the second may be too early for peers that connected since; all peers have reported after the third.
+    /// The number of times that a node must compare state hashes with its peers after startup before it may serve its state to
+    /// them. The first comparison runs at startup, and the second may be too early for peers that have only just connected. By
+    /// the third, all peers have reported.
     /// </summary>
     private const int RoundsUntilTrusted = 3;
 
@@ -77,7 +78,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         }
     }
 
-    /// <summary>Handles a peer's state hash for the queried index.</summary>
+    /// <summary>Handles a peer's response to this node's request for its state hash at a log index.</summary>
     public void OnHashResponse(ShardReplica shard, NodeId peer, LogIndex index, ulong hash)
     {
         if (_shards[shard.Shard.Value].Round is not { } round || round.Index != index || !IsVoter(shard, peer))
@@ -190,9 +191,9 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     }
 
     /// <summary>
-    /// Stops serving the local state to peers as soon as any voter reports a different hash, because a peer that copied a wrong
-    /// state would give it a majority against the correct node. After a start, the state is also withheld until the other voters
-    /// have reported their hashes.
+    /// Stops serving this node's state to peers as soon as any voter reports a different state hash. If this state is the wrong
+    /// one, a peer that copied it could give it a majority over the correct state. After a start, the state is also withheld
+    /// until the other voters have reported their hashes.
     /// </summary>
     private void UpdateInDoubt(ShardReplica shard, HashVerdict roots)
     {
@@ -283,8 +284,8 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
         public int Rounds { get; set; }
 
         /// <summary>
-        /// Whether, in the last conclusive round of comparison, a voter reported a different state hash and no majority confirmed
-        /// this node's.
+        /// Whether another voter reported a different state hash than this node, while no majority confirmed this node's hash. It
+        /// reflects the last round of hash comparison that had a result.
         /// </summary>
         public bool HashDisputed { get; set; }
 

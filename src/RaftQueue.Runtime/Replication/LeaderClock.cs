@@ -26,8 +26,9 @@ internal sealed class LeaderClock(IClock clock)
     private long _ownOffset = (clock.WallUnixMs * 1000) - clock.MonotonicMicroseconds;
 
     /// <summary>
-    /// Whether the local wall clock jumped ahead of the monotonic clock, which stops while a machine is suspended, and no
-    /// majority has reported its clocks since. All samples may then predate the suspension.
+    /// Whether the machine may have been suspended, which would make all clock samples from peers outdated. It is set when the
+    /// wall clock jumps ahead of the monotonic clock, which stops during a suspension, and stays set until a majority has
+    /// reported its clocks again.
     /// </summary>
     public bool MayHaveSlept { get; private set; }
 
@@ -84,7 +85,8 @@ internal sealed class LeaderClock(IClock clock)
         long slew = (now - _slewedAt) * MaxSlewPercent / 100;
         _slewedAt = now;
         Collect(now, voters);
-        // A leader that is being removed is no longer a voter, so its clock counts as an additional one.
+        // A leader that is being removed is no longer a voter, but its clock is still sampled. There can therefore be one more
+        // clock than voters, and the majority must allow for it.
         int majority = (Math.Max(voters.Count, _offsets.Count) / 2) + 1;
         if (_offsets.Count < majority)
             return;

@@ -22,7 +22,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     // wait for other nodes' checkpoints for up to this multiple of this node's checkpoint write time
     private const int AgreementWaitFactor = 4;
 
-    // checkpoints count as back to back if they start less than this multiple of the write time apart
+    // Two checkpoints count as back to back if the time between their starts is less than this multiple of the time it takes to
+    // write one.
     private const int PauseFactor = 2;
     private const int MaxPinnedSegments = 4;
     private const int UrgentPinnedSegments = 8;
@@ -59,8 +60,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     public void StayLeader(long nowMicroseconds) => _handOverAt = nowMicroseconds + StayMicroseconds;
 
     /// <summary>
-    /// Corrects the cluster time and proposes any tick, settings, schedule or checkpoint command that is due. Called in every
-    /// loop iteration while this node is the leader and its term has started.
+    /// Corrects the cluster time and proposes the leader's own commands when they are due: ticks (which fire timers), settings
+    /// updates, schedule run times and checkpoints. Called in every loop iteration while this node is the leader and its term has
+    /// started.
     /// </summary>
     public void Run(long nowMicroseconds)
     {
@@ -148,8 +150,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     }
 
     /// <summary>
-    /// Transfers leadership because a leader with a full disk rejects new work. If all voters are full, the leader stays, unless
-    /// it has no space left to apply entries at all, in which case leadership rotates slowly.
+    /// Transfers leadership because this node's disk is full, which makes it reject new work. If no other voter is fit to lead,
+    /// this node stays the leader, unless it has no space even to apply entries. In that case it transfers leadership anyway, but
+    /// only at intervals.
     /// </summary>
     private void YieldForFullDisk(long nowMicroseconds, long nowMs)
     {
@@ -170,7 +173,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         if (nowMicroseconds - _checkpointAt < CheckpointSpacingMicroseconds)
             return false;
         // Nodes whose states disagree serve no requests until a majority breaks the tie. Request another checkpoint, so that a
-        // node that skipped the last one can report its hash.
+        // node that skipped the last one can report the hash of its state.
         if (replica.IsStateUnconfirmed || replica.OthersDiffer)
             return nowMicroseconds - _checkpointAt >= DoubtMicroseconds;
         if (replica.IsOpenElsewhere && nowMicroseconds - _checkpointAt >= MaxAgreementWait)
@@ -190,9 +193,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     /// <summary>
     /// Returns whether to delay the next checkpoint because other nodes are still writing the previous one. Such a node would
-    /// skip the next checkpoint and have twice as much to replay after a crash. The nodes might then never share a checkpoint,
-    /// and the log is truncated only up to one that a majority has. The wait is bounded because some nodes may have skipped the
-    /// previous checkpoint or be down.
+    /// skip the next checkpoint and have twice as much to replay after a crash. Skipping can also prevent log truncation, which
+    /// needs a checkpoint that a majority has written. The delay is bounded, because some nodes may have skipped the previous
+    /// checkpoint or be down.
     /// </summary>
     private bool AwaitsAgreement(long nowMicroseconds)
     {
@@ -204,7 +207,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     }
 
     /// <summary>
-    /// The maximum time that the next checkpoint waits for a majority to have the previous one, in microseconds.
+    /// How long, in microseconds, the leader postpones the next checkpoint at most while it waits for a majority to complete the
+    /// previous one.
     /// </summary>
     private long MaxAgreementWait =>
         Math.Max(MinAgreementWaitMicroseconds, AgreementWaitFactor * replica.Link.Checkpoint.Microseconds);
@@ -239,7 +243,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         NodeId preferred = membership.Voters[replica.Shard.Value % membership.Voters.Count].Id;
         if (preferred == node.Self)
             return;
-        // Back off after each transfer that did not last, so that an unhealthy node is not made leader over and over.
+        // Hand leadership to the shard's preferred leader. The pause before the next attempt doubles each time, so that an
+        // unhealthy node that keeps losing leadership is not made leader over and over.
         if (replica.CouldLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
         {
             _handOverPause = Math.Min(_handOverPause * 2, 300_000_000);

@@ -22,8 +22,8 @@ internal sealed class OutboxDuty(ShardReplica replica)
     private LogIndex _index;
 
     /// <summary>
-    /// Resets message delivery for a new Raft term: clears the retry delay and stops waiting for delivery results that were
-    /// proposed in earlier terms.
+    /// Resets the delivery of messages to other shards when a new Raft term starts. Clears the retry delay, and stops waiting for
+    /// the log entries that recorded deliveries in earlier terms.
     /// </summary>
     public void TermStarted()
     {

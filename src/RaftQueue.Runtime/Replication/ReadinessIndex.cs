@@ -15,10 +15,14 @@ internal sealed class ReadinessIndex
     private LogIndex _next;
     private long _renewedAt;
 
-    /// <summary>The index to reach, or zero if nothing is known to be committed.</summary>
+    /// <summary>
+    /// The log index that this node must reach to count as ready, or zero if no entry is known to be committed.
+    /// </summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>Updates the index. Called every few dozen milliseconds.</summary>
+    /// <summary>
+    /// Updates the log index that this node must reach in order to count as ready. Called every few dozen milliseconds.
+    /// </summary>
     public void Update((NodeId Leader, Term Term) leadership, LogIndex committed, long nowMicroseconds)
     {
         if (leadership != _leadership || Index == LogIndex.Zero)

@@ -198,8 +198,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
         foreach (ShardReplica shard in _shards)
             batchEnded |= shard.Proposals.PublishBatchDeadline(now);
 
-        // A command posted during this iteration may not have woken the loop, because it expected a wakeup at the deadline of the
-        // current command batch. If that batch has ended, run again immediately.
+        // Threads that submit a command do not wake this loop if it is already due to wake at the deadline for batching commands.
+        // If that batch ended during this iteration, such a command may still be in the inbox, so run again immediately.
         return batchEnded && !_inbox.IsEmpty ? now : NextDeadline(now);
     }
 
@@ -210,9 +210,10 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
     }
 
     /// <summary>
-    /// On the leader, handles a wiped peer's report of the membership entry that lists its new incarnation (data directory id).
-    /// If that entry is not in the leader's log, it is or will be lost, so the leader adds the incarnation again. The peer's log
-    /// cannot be corrected before that, because responses from an unknown incarnation are ignored.
+    /// On the leader, handles a report from a peer whose data directory was wiped. The report names the log entry that added the
+    /// peer's new incarnation (data directory id) to the membership. If the leader's log lacks that entry, the entry is or will
+    /// be lost, so the leader adds the incarnation again. Until then the leader cannot correct the peer's log, because it ignores
+    /// responses from an unknown incarnation.
     /// </summary>
     public void OnMembershipClaim(ShardReplica shard, NodeId peer, Term term, LogIndex index, long nowMicroseconds)
     {
@@ -220,8 +221,9 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             return;
         if (shard.Raft.Membership is not { } membership || membership.Contains(peer, theirs.Incarnation))
             return;
-        // An entry before the start of the local log may have been committed long ago. The peer would then be running on an old
-        // data directory that has since been replaced, and must not be added again.
+        // The peer reports the log entry that made it a member. If that entry precedes the local log, assume that it was
+        // committed. The peer is then running on an old data directory that the cluster has since replaced, and must not be added
+        // again.
         bool mayBeCommitted =
             index > LogIndex.Zero
             && index <= shard.Raft.LastIndex

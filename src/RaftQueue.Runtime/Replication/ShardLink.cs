@@ -15,7 +15,7 @@ internal sealed class ShardLink
     private long _fetchedBytes;
     private long _repairedPages;
 
-    /// <summary>The status of the applied state. Written by the apply loop after each slice.</summary>
+    /// <summary>The status of the applied state. The apply loop updates it after each batch of entries.</summary>
     public AppliedView Applied
     {
         get => _applied;

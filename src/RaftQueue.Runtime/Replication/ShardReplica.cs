@@ -104,15 +104,18 @@ internal sealed class ShardReplica
     public bool CannotServe => IsStateUnconfirmed || (LacksState && Raft.Role == Role.Leader);
 
     /// <summary>
-    /// Whether this node is not the leader and its log or apply loop is stalled. It may then not learn in time of the leases
-    /// granted to its clients.
+    /// Whether this node is not the leader and its log or apply loop is stalled. Such a node may learn too late that jobs were
+    /// leased to its clients.
     /// </summary>
     public bool IsStalled => Raft.Role != Role.Leader && (Raft.IsLogStalled || _applyHangs);
 
     /// <summary>Whether this node is the leader and too few voters have disk space for new work.</summary>
     public bool VotersAreFull { get; private set; }
 
-    /// <summary>The index of this node's newest checkpoint whose root hash a majority has confirmed.</summary>
+    /// <summary>
+    /// The index of this node's newest checkpoint whose content is known, from comparing root hashes, to be the same on a
+    /// majority of the nodes.
+    /// </summary>
     public LogIndex AgreedCheckpoint { get; set; }
 
     /// <summary>
@@ -122,17 +125,20 @@ internal sealed class ShardReplica
     public LogIndex CheckpointOfAll { get; set; }
 
     /// <summary>
-    /// The nodes that connected since the last checkpoint was proposed. The leader does not wait for them to write it, because
-    /// such a node has usually just started and skips checkpoints that were committed earlier.
+    /// The nodes that connected since the last checkpoint was proposed. The leader does not wait for these nodes to write that
+    /// checkpoint, because they have usually just started, and a node skips checkpoints that were committed before its start.
     /// </summary>
     public HashSet<NodeId> SkipsCheckpoint { get; } = [];
 
-    /// <summary>Whether other voters reported different root hashes for a checkpoint that this node skipped.</summary>
+    /// <summary>
+    /// Whether other voters disagree with each other about the state hash (root hash) of a checkpoint that this node did not
+    /// write.
+    /// </summary>
     public bool OthersDiffer { get; set; }
 
     /// <summary>
-    /// Whether voters reported a checkpoint that this node skipped and on which no majority agrees, so that a new checkpoint is
-    /// needed. See <see cref="CheckpointRoots.IsUndecidedElsewhere"/>.
+    /// Whether a new checkpoint is needed to compare the replicas' states, because other voters wrote a checkpoint that this node
+    /// skipped, and no majority agrees on its hash. See <see cref="CheckpointRoots.IsUndecidedElsewhere"/>.
     /// </summary>
     public bool IsOpenElsewhere { get; set; }
 
@@ -291,7 +297,8 @@ internal sealed class ShardReplica
         Raft.InstallCheckpoint(info.Index, info.Term, state.Membership!, nowMicroseconds / 1000);
         if (info.Index <= Raft.CommitIndex)
             Raft.Compacted(info.Index, info.Term, state.Membership!);
-        // If the log continues after the checkpoint, this only releases the entries that the checkpoint covers.
+        // Restart the stored log at the checkpoint. If the log already continues after the checkpoint, this only discards the
+        // entries that the checkpoint covers.
         _node.Wal.RestartAt(Shard, info.Index, info.Term);
         _stateNeeded = null;
         Raft.LacksState = false;
@@ -300,7 +307,8 @@ internal sealed class ShardReplica
         LogBytesSinceCheckpoint = 0;
         Loop.Hashes.Installed(Shard);
         Router.EntriesSkipped();
-        // This must come last, because nothing may be applied that Raft does not know to be committed.
+        // Pass the new state to the apply loop last, after Raft has switched to the checkpoint. Otherwise the applied index could
+        // exceed Raft's commit index.
         Apply.Install(state);
     }
 
@@ -310,7 +318,8 @@ internal sealed class ShardReplica
         Raft.ConnectionClosed(peer, nowMicroseconds / 1000);
         Reads.RemovePeer(peer);
         Apply.Post(() => Apply.Leases.RemoveFrom(peer));
-        // Open requests must be resent even if the same leader reconnects in the same term.
+        // Forget which leader the pending requests were sent to, so that they are resent even if the same leader reconnects in
+        // the same term.
         if (peer == _routedTo)
             _routedTo = NodeId.None;
     }
@@ -368,8 +377,9 @@ internal sealed class ShardReplica
 
         if (Raft.WantsTermStart)
         {
-            // Set the clock again, because time may have passed while the log accepted no entries. A clock jump is harmless now,
-            // before the term's first timestamp, whereas a later one would fall between the first two entries.
+            // Restart the leader's clock from the voters' wall clocks, because time may have passed while the log accepted no
+            // entries. A clock jump is harmless now, before the term's first entry gets its timestamp, whereas a later jump would
+            // fall between the term's first two entries.
             Clock.Start(LastStampMs, Raft.Membership!.Voters);
             Raft.Propose(LogEntry.TermStart(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs()), nowMicroseconds / 1000);
         }
@@ -394,9 +404,9 @@ internal sealed class ShardReplica
     }
 
     /// <summary>
-    /// Starts the leader's clock. Returns false for a short time while samples from connected voters are missing, because a
-    /// leader with only two samples would follow the slower clock. The samples arrive with votes and the first heartbeat
-    /// responses.
+    /// Starts the clock that the leader uses for entry timestamps, based on samples of the voters' wall clocks. Returns false for
+    /// a short time while samples from connected voters are missing, because a leader with only two samples would follow the
+    /// slower clock. The samples arrive with votes and the first heartbeat responses.
     /// </summary>
     private bool TryStartClock(long nowMicroseconds)
     {
@@ -431,8 +441,9 @@ internal sealed class ShardReplica
         );
 
     /// <summary>
-    /// Lowers the index that a node that lost its state must apply before it serves requests again. A log that had uncommitted
-    /// entries may never regain its former length, so it is sufficient that the entire current log is committed.
+    /// A node that lost its state must reapply the log up to its former last index before it serves requests. This method lowers
+    /// that target to the commit index once the entire current log is committed, because a log that had uncommitted entries may
+    /// never regain its former length.
     /// </summary>
     private void UpdateRecoveryTarget()
     {

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>The bodies of the commands that a node generates itself.</summary>
+/// <summary>Encodes the commands that a node submits on its own initiative, rather than for a client.</summary>
 internal static class CommandBodies
 {
     /// <summary>

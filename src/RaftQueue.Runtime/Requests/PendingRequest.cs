@@ -35,8 +35,8 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public bool IsLease => Type == CommandType.Lease;
 
     /// <summary>
-    /// Whether this is a lease request with an idempotency key. Jobs granted to such a request may already be in use by an
-    /// earlier call with the same key, or may be returned to a later retry.
+    /// Whether this is a lease request with an idempotency key. All calls with the same key receive the same leases, so an
+    /// earlier call may already be using the granted jobs, or a later retry may still receive them.
     /// </summary>
     public bool IsKeyedLease => IsLease && LeaseCommand.TryRead(Body.Span, out LeaseCommand command) && command.Envelope.HasKey;
 
@@ -66,8 +66,8 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     public bool Refused { get; set; }
 
     /// <summary>
-    /// Records that the request was sent to a leader. A resend to the same leader also counts, because the first copy may be in
-    /// its log even if it rejects the second.
+    /// Records that a copy of the request was sent to a leader. A resend to the same leader counts as another copy, because the
+    /// leader may have appended the first copy to its log even if it rejects the second.
     /// </summary>
     public void Sent(NodeId to)
     {
@@ -78,7 +78,10 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>Records that the request was sent only once and rejected, so it is known not to be in any log.</summary>
     public void MarkNotProposed() => Copies = 0;
 
-    /// <summary>Completes with the outcome. Must be read before the request is passed to another thread.</summary>
+    /// <summary>
+    /// The task that completes with the request's outcome. Get it before passing the request to another thread, because
+    /// completing the request clears the reference.
+    /// </summary>
     public Task<CommandOutcome> Task => _completion!.Task;
 
     /// <summary>

@@ -51,7 +51,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     public void AddOwn(CommandType type, ReadOnlyMemory<byte> body) =>
         Add(new WaitingCommand(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null));
 
-    /// <summary>Adds a waiting lease request that can now be granted.</summary>
+    /// <summary>Queues the command of a waiting lease request to be proposed, now that the request can be granted.</summary>
     public void Add(LeaseWaiter lease) =>
         Add(new WaitingCommand(CommandType.Lease, lease.Origin, lease.OriginNode, lease.Number, lease.Body, null));
 
@@ -80,12 +80,16 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Returns when the batch is proposed even if the previous entry is not committed yet, in monotonic microseconds.
+    /// Returns the monotonic time, in microseconds, at which the waiting commands must be proposed even if the previous entry has
+    /// not been committed yet.
     /// </summary>
     public long NextDeadline(long nowMicroseconds) =>
         _waiting.Count > 0 && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : long.MaxValue;
 
-    /// <summary>Publishes the batch deadline at the end of an iteration. Returns true if batching has just ended.</summary>
+    /// <summary>
+    /// Makes the time until which the leader collects commands for the next entry visible to other threads. Called at the end of
+    /// a loop iteration. Returns true if the leader has just stopped collecting.
+    /// </summary>
     public bool PublishBatchDeadline(long nowMicroseconds)
     {
         long until = replica.Raft.Role == Role.Leader && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : 0;
@@ -132,8 +136,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Drops all commands after this node lost the leadership. Local requests return to the router, and forwarded ones are
-    /// rejected to their origin.
+    /// Drops the commands that are waiting to be proposed, after this node has lost the leadership. Requests from local clients
+    /// are routed again, and forwarded ones are rejected with a message to the node that sent them.
     /// </summary>
     public void Drop()
     {
@@ -155,8 +159,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         NodeMessageCodec.Send(node, to, replica.Shard, NodeMessageKind.Rejected, (ulong)reason, number);
 
     /// <summary>
-    /// Returns why the log accepts no new work, locally or on a majority. Commands that finish existing work, such as acks, are
-    /// accepted as long as reserved disk space remains.
+    /// Returns the reason why the log, on this node or on a majority of the nodes, cannot accept new work. Commands that finish
+    /// existing work, such as acks, are accepted as long as reserved disk space remains.
     /// </summary>
     public NotAppliedReason LogRejectionReason()
     {
@@ -213,8 +217,8 @@ internal readonly record struct WaitingCommand(
 )
 {
     /// <summary>
-    /// Whether the command was the only one in a forwarded message. Nothing else reads that message's buffer, so the log entry
-    /// can be built in it without a copy.
+    /// Whether the command was the only one in the message in which a peer forwarded it. If so, nothing else reads that message's
+    /// buffer, and the log entry can be built in the buffer without a copy.
     /// </summary>
     public bool IsAlone { get; init; }
 

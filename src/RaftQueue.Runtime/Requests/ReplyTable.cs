@@ -3,7 +3,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>This node's open requests by shard and request number, bounded in count and size. Thread-safe.</summary>
+/// <summary>
+/// The requests from this node's clients that are awaiting an outcome, by shard and request number. Their count and total size
+/// are limited. Thread-safe.
+/// </summary>
 internal sealed class ReplyTable(int maxRequests, long maxBytes)
 {
     /// <summary>
@@ -42,7 +45,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     }
 
     /// <summary>
-    /// Returns the byte limit for a kind of request, given that new work is limited to <paramref name="maxBytes"/>.
+    /// Returns the limit on the total size of in-flight requests. It is <paramref name="maxBytes"/> for new work, and higher for
+    /// requests that finish work, such as acks.
     /// </summary>
     public static long BytesFor(bool finishing, long maxBytes) =>
         finishing ? maxBytes + Math.Min(maxBytes, FinishingBytes) : maxBytes;

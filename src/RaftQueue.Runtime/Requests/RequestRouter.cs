@@ -51,7 +51,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             : NotAppliedReason.Overloaded;
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
-        // A lease request is not batched, because it goes to the apply loop first. Neither is a large command.
+        // Two kinds of request are not batched: lease requests, which go to the apply loop first, and large commands.
         else if (request.IsLease || body.Length > ShortBodyBytes)
             replica.Loop.Post(at => Route(sent, at));
         else
@@ -82,7 +82,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// <summary>Revokes granted leases, which returns the jobs to the front of their queues. Thread-safe.</summary>
     public void Revoke(ReadOnlySpan<byte> leaseResult)
     {
-        // The outcome does not matter, because the leases expire if the command is rejected or lost.
+        // The outcome of the revoke command does not matter, because the leases expire anyway if it is rejected or lost.
         if (RevokeBody.FromLeaseResult(leaseResult) is { } body)
             _ = Submit(CommandType.Revoke, body, out _);
     }
@@ -150,7 +150,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     public void Return(PendingRequest request) => _unsent.Add(request);
 
-    /// <summary>Handles a node's notice that it did not propose a request.</summary>
+    /// <summary>
+    /// Handles a reply from the node to which a request was forwarded, which states that the request was not appended to the log.
+    /// </summary>
     public void Rejected(NodeId from, NotAppliedReason reason, ulong number)
     {
         if (!node.Replies.TryGet(replica.Shard, number, out PendingRequest? request) || request.SentTo != from)
@@ -198,7 +200,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
                 && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000
             )
             {
-                // This node is stopping, and no leader may be left to respond if all nodes stop at the same time.
+                // If this node is stopping, report an unknown outcome instead of resending. When all nodes stop at the same time,
+                // no leader may be left to respond.
                 if (_endsWaits)
                     CompleteAsUnknown(request);
                 else if (!request.WasResent)
@@ -213,8 +216,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Ends a lease request on a stalled node, so that its worker switches to another node. Otherwise the leader would grant jobs
-    /// whose leases expire before this node can respond.
+    /// Ends a lease request that this node received but cannot serve because it is stalled, so that the worker switches to
+    /// another node. Otherwise the leader would grant jobs whose leases expire before this node can respond.
     /// </summary>
     private void Withdraw(PendingRequest request)
     {
@@ -225,8 +228,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Cancels a lease request whose client is no longer waiting. Jobs that are still granted to it are revoked when the grant is
-    /// applied here, or are kept for a retry with its idempotency key.
+    /// Cancels a lease request whose client is no longer waiting. If the request is granted jobs anyway, this node revokes those
+    /// leases when it applies the grant. If the request has an idempotency key, the leases are kept so that a retry can receive
+    /// them.
     /// </summary>
     private void CancelLease(PendingRequest request)
     {
@@ -237,8 +241,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Handles the leader's notice that a lease request expired without jobs. The leader may not know that a previous leader
-    /// granted an earlier copy, so the entries up to <paramref name="index"/> are applied here first and take precedence.
+    /// Handles the leader's notice that a lease request's wait ended without jobs. A previous leader may have granted jobs to the
+    /// same request without this leader knowing, so this node applies the entries up to <paramref name="index"/> first and
+    /// responds with such a grant if it finds one.
     /// </summary>
     public void OnLeaseEmpty(ulong number, LogIndex index)
     {
@@ -247,9 +252,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Completes sent lease requests as unknown after a checkpoint replaced entries that were not applied here. This node would
-    /// not learn of a grant in those entries, so a later empty response could be wrong. Other commands and lease requests with an
-    /// idempotency key are unaffected, because the state records them.
+    /// Called when this node has installed a checkpoint instead of applying the entries that it covers. Lease requests that were
+    /// already sent complete with an unknown outcome, because those entries may have granted them jobs, so a later empty response
+    /// could be wrong. Lease requests with an idempotency key and all other commands are unaffected, because the state records
+    /// them.
     /// </summary>
     public void EntriesSkipped()
     {
@@ -325,8 +331,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Whether this node cannot report outcomes. They are read from the local state, which requires that the state exists and
-    /// that entries are being applied.
+    /// Whether this node cannot report the outcomes of commands. It learns an outcome by applying the command locally, which
+    /// requires that it has a state and is able to apply entries.
     /// </summary>
     private bool CannotRespond => replica.LacksState || replica.Link.AppliedIndex == LogIndex.Zero || node.StateOutOfSpace;
 

@@ -67,8 +67,8 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Returns the body of a command with the next times of the schedules that need them, or null if none could be computed. Runs
-    /// on the apply loop.
+    /// Computes the next run times of the schedules that are running out of them, and returns the body of a command that stores
+    /// those times. Returns null if none could be computed. Runs on the apply loop.
     /// </summary>
     private byte[]? Compute(JobStore store, long nowMs)
     {

@@ -1,6 +1,6 @@
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>The type of a value in a request body of either format.</summary>
+/// <summary>The type of a value in a JSON or MessagePack request body.</summary>
 public enum ValueKind
 {
     Null,

@@ -40,8 +40,9 @@ internal static class EnqueueEndpoint
             return undecided;
         if (missing.Count > 0)
         {
-            // Submit the command with placeholders for the missing dependencies instead of rejecting the request here. Only the
-            // shard knows whether the request is a retry of a successful one or a duplicate of an existing unique job.
+            // Some of the job's dependencies do not exist. Submit the command with placeholders for them instead of rejecting the
+            // request here, because only the shard knows whether the request is a retry of a successful one or a duplicate of an
+            // existing unique job.
             context.Parse(
                 new EnqueueRequest(
                     context.Server.Limits,

@@ -33,8 +33,8 @@ internal static class EnqueueRefusals
             select (one.Job, new JobId(one.On.Sequence, new ShardId((ushort)one.On.Shard), one.On.Slot)),
         ];
         var ids = new HashSet<JobId>();
-        // Report "not applied" even if it is unknown whether the other shards retained the dependencies, because the enqueue
-        // itself has not been submitted.
+        // Ask the other shards to retain the outcomes of the dependencies. If that fails, even with an unknown outcome, report
+        // "not applied", because the enqueue itself has not been submitted yet.
         if (await context.Server.Dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
             return Outcomes.NotApplied(failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader);
         missing.AddRange(others.Where(one => ids.Contains(one.Id)));

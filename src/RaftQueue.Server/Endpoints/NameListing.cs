@@ -81,8 +81,8 @@ internal sealed class NameListing(
     public static bool IsCreated(CommandOutcome outcome) => TryOpen(outcome, out _, out bool created) && created;
 
     /// <summary>
-    /// Locates the row in a command's result. The result is either <c>[ created, row ]</c> or the row itself, whose first field
-    /// is a name.
+    /// Locates the description of the named resource (the row) in a command's result. The result is either <c>[ created, row
+    /// ]</c> or the row itself, whose first field is the resource's name.
     /// </summary>
     private static bool TryOpen(CommandOutcome outcome, out MessagePackReader row, out bool created)
     {

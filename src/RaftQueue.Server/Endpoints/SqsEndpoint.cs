@@ -71,7 +71,7 @@ internal static class SqsEndpoint
         int end = id.IndexOfAny(',', ' ');
         if (end >= 0)
             id = id[..end];
-        // A multi-region signature has no region component.
+        // The credential of a multi-region AWS signature (AWS4-ECDSA) has no region, so it has one part fewer.
         for (int parts = authorization.StartsWith("AWS4-ECDSA", StringComparison.Ordinal) ? 3 : 4; parts > 0; parts--)
             id = id[..Math.Max(0, id.LastIndexOf('/'))];
         return id;
@@ -82,8 +82,8 @@ internal static class SqsEndpoint
         string? target = TargetOf(context.Http);
         if (target is null)
         {
-            // Do not read a long body, or one of unknown length, before admission. The handler reads it and enforces the size
-            // limit.
+            // The request has not passed admission control yet, so do not read a long body or one of unknown length here;
+            // classify the request as new work. The handler reads the body later and enforces the size limit.
             if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes)))
                 return WorkLane.NewWork;
             await context.ReadBodyAsync().ConfigureAwait(false);

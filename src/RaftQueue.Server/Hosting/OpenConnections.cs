@@ -68,7 +68,7 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         OpenConnection? idle = null;
         lock (_gate)
         {
-            // The connection is missing if it was evicted just as its request arrived.
+            // The connection is no longer in `_all` if it was closed to make space for another one just as its request arrived.
             if (_all.Contains(connection) && (_all.Count - _extra < maxConnections || TryTakeIdle(extra: false, out idle)))
             {
                 connection.IsExtra = false;

@@ -60,7 +60,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
     /// <summary>The number of requests in flight, including long polls that are waiting.</summary>
     public int RequestsInFlight => _server.InFlight;
 
-    /// <summary>The state shared by the endpoints, exposed for tests that start a stop without completing it.</summary>
+    /// <summary>
+    /// The state shared by the endpoints. It is exposed so that tests can begin a shutdown without completing it.
+    /// </summary>
     internal ServerContext Server => _server;
 
     /// <summary>All mapped routes, exposed for tests.</summary>

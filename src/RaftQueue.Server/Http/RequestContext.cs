@@ -201,9 +201,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public Task WriteAsync(Problem problem) => ReplySender.SendProblemAsync(http.Response, problem);
 
     /// <summary>
-    /// Writes a response. <paramref name="write"/> returns false if the state machine's result cannot be decoded.
+    /// Writes a response using <paramref name="write"/>, which returns false if the state machine's result cannot be decoded.
     /// </summary>
-    /// <returns>Null, which is what a handler returns after it has responded.</returns>
+    /// <returns>Always null. A request handler returns null to indicate that it has already responded.</returns>
     public async Task<Problem?> WriteAsync<TArgument>(int status, TArgument argument, Func<ReplyWriter, TArgument, bool> write)
     {
         ReplyWriter reply = server.Replies.Get();

@@ -12,7 +12,9 @@ internal enum WorkLane
     /// <summary>Status requests that this node can serve immediately. They are always admitted.</summary>
     Status,
 
-    /// <summary>Acks, cancellations and similar requests. They are admitted even when new work is rejected.</summary>
+    /// <summary>
+    /// Requests that finish existing work, such as acks and cancellations. They are admitted even when new work is rejected.
+    /// </summary>
     Finishing,
 
     NewWork,

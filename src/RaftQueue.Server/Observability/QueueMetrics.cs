@@ -49,7 +49,8 @@ internal sealed class QueueMetrics : IDisposable
     public void Dispose() => _meter.Dispose();
 
     /// <summary>
-    /// Creates the instruments. They are observed in creation order, so the first one reads the data for all of them.
+    /// Creates the metric instruments. Their callbacks run in creation order, so the first callback reads the queue statistics
+    /// and the others reuse them.
     /// </summary>
     private Meter NewMeter()
     {

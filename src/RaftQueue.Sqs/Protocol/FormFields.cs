@@ -76,7 +76,7 @@ internal sealed class FormFields : RequestFields
     private static string NameOf(FormFields item, string list) =>
         item.Text("Name") ?? item.Text("Key") ?? throw new SqsException(SqsError.Missing($"{list}.Name"));
 
-    /// <summary>Returns the items of a list, ordered by their index.</summary>
+    /// <summary>Returns the items of a list in a form-encoded request, ordered by the index in their field names.</summary>
     private IReadOnlyList<FormFields> Numbered(string list)
     {
         if (_parts?.GetValueOrDefault(list)?._parts is not { } items)

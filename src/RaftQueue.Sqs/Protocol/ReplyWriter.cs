@@ -1,8 +1,8 @@
 namespace RaftQueue.Sqs.Protocol;
 
 /// <summary>
-/// Writes the fields of an SQS response as JSON or XML, matching the request's protocol. Methods for lists and maps take two
-/// names, because the protocols name them differently. Empty ones are omitted.
+/// Writes the fields of an SQS response as JSON or XML, matching the request's protocol. Methods for lists and maps take both a
+/// JSON and an XML field name, because the names differ. Empty lists and maps are omitted.
 /// </summary>
 internal abstract class ReplyWriter
 {

@@ -19,7 +19,10 @@ internal abstract class RequestFields
     /// <summary>Returns a map of strings.</summary>
     public abstract IReadOnlyList<KeyValuePair<string, string>> Pairs(string inJson, string inForm);
 
-    /// <summary>Returns a map of structures.</summary>
+    /// <summary>
+    /// Returns a parameter that maps names to nested objects. <c>inJson</c> and <c>inForm</c> are the parameter's names in the
+    /// JSON and form-encoded protocols.
+    /// </summary>
     public abstract IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm);
 
     public string Required(string name) =>

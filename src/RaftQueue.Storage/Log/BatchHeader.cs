@@ -74,7 +74,8 @@ internal sealed record BatchHeader(
     }
 
     /// <summary>
-    /// Returns the size of the header that starts here, or 0 if no header can start here. Inspects only the fixed part.
+    /// Returns the size of the batch header at the beginning of <c>start</c>, or 0 if those bytes cannot be a header at this log
+    /// position. Inspects only the header's fixed-size part.
     /// </summary>
     public static int PeekSize(ReadOnlySpan<byte> start, WalPosition position, long segmentBytes)
     {

@@ -33,7 +33,9 @@ internal sealed class EntrySlots
         return ref _ring[(_start + (int)(index - Base.Index) - 1) & (_ring.Length - 1)];
     }
 
-    /// <summary>Returns the term of a stored entry or of the base, or null for any other index.</summary>
+    /// <summary>
+    /// Returns the term of a stored entry or of the entry just before the first stored one, or null for any other index.
+    /// </summary>
     public Term? TermAt(LogIndex index) =>
         index == Base.Index ? Base.Term
         : Holds(index) ? At(index).Term
@@ -49,7 +51,10 @@ internal sealed class EntrySlots
         Count++;
     }
 
-    /// <summary>Removes the entries after <paramref name="index"/>, which must be stored or be the base.</summary>
+    /// <summary>
+    /// Removes the entries after <paramref name="index"/>, which must be the index of a stored entry or the index just before the
+    /// first one.
+    /// </summary>
     public void TruncateAfter(LogIndex index)
     {
         Invariant.That(index >= Base.Index, "the log is not truncated before its base");
@@ -60,7 +65,10 @@ internal sealed class EntrySlots
         }
     }
 
-    /// <summary>Removes the entries up to and including <paramref name="index"/>, which must be stored or be the base.</summary>
+    /// <summary>
+    /// Removes the entries up to and including <paramref name="index"/>. That index must belong to a stored entry or to the entry
+    /// just before the first stored one (<c>Base</c>).
+    /// </summary>
     public void RemoveThrough(LogIndex index)
     {
         while (Base.Index < index)

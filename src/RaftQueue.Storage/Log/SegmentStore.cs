@@ -45,7 +45,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     public bool IsEmpty => SpareCount == 0;
 
     /// <summary>
-    /// Gets or sets a callback that runs on the WAL loop when a spare is added or taken. Set it before the loops start.
+    /// Gets or sets a callback that runs on the WAL loop when a spare (a preallocated segment file) is added or taken. Set it
+    /// before the loops start.
     /// </summary>
     public Action? SparesChanged { get; set; }
 
@@ -74,8 +75,8 @@ internal sealed class SegmentStore(IDisk disk, string walDirectory, WalOptions o
     }
 
     /// <summary>
-    /// Turns the files that are not part of the log into spares, which are preallocated files for future segments. These files
-    /// are crash leftovers and the spares of the previous run.
+    /// Turns the files that are not part of the log, which were left by a crash or unused by the previous run, into spares
+    /// (preallocated files for future segments).
     /// </summary>
     public void CollectSpares(IReadOnlySet<string> inUse)
     {

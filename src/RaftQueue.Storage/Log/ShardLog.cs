@@ -5,8 +5,8 @@ namespace RaftQueue.Storage;
 
 /// <summary>
 /// One shard's log as seen by its readers. Queued entries are visible immediately, recent entries are served from memory, and
-/// older entries are read from their segment and verified by checksum. Thread-safe. The replica loop changes the entries, and the
-/// WAL loop sets their disk positions.
+/// older entries are read from their segment and verified by checksum. Thread-safe, except that only the replica loop may call
+/// <c>ReadNow</c>. The replica loop changes the entries, and the WAL loop sets their disk positions.
 /// </summary>
 internal sealed class ShardLog(ShardId shard, EntrySlots slots, SegmentStore segments, long cacheBytes) : IStoredLog
 {

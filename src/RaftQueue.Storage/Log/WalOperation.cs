@@ -26,9 +26,9 @@ internal sealed class WalOperation(WalOperationKind kind, ShardId shard, long en
     public LogPosition Position { get; set; }
 
     /// <summary>
-    /// Gets the end of the log that a restart from a received checkpoint abandons, or zero if there is none. Until its log
-    /// reaches this position again, the node must not campaign or vote for a candidate whose log is behind it. See
-    /// <c>RecoveredShard.VoteFloor</c>.
+    /// Gets the position at which the log ended before it was discarded in favor of a checkpoint from a peer, or zero if there is
+    /// none. Until its log reaches this position again, the node must not campaign or vote for a candidate whose log ends before
+    /// it. See <c>RecoveredShard.VoteFloor</c>.
     /// </summary>
     public LogPosition Floor { get; init; }
 

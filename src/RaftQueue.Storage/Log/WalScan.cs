@@ -110,8 +110,8 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
     }
 
     /// <summary>
-    /// For a segment whose header is unreadable, returns whether one of its batches proves that the header was synced, which
-    /// makes it corruption rather than an interrupted write.
+    /// For a segment whose header is unreadable, returns whether one of its batches proves that the header had been synced. If
+    /// so, the header is corrupt rather than the result of an interrupted write.
     /// </summary>
     private static bool WasHeaderSynced(ScannedSegment file) =>
         file.Reader.NextHeader(SegmentHeader.Size, file.Reader.Length, header => header.SyncedTo.Segment == file.Sequence)
@@ -158,7 +158,7 @@ internal sealed class WalScan(IDisk disk, string walDirectory, int shards) : IDi
 
     /// <summary>
     /// Detects a segment after the end of the log whose file is so truncated that even its header is lost. A crash cannot cause
-    /// this, because spares are fully allocated before they are renamed.
+    /// this, because a file is fully allocated before it is renamed to become a segment.
     /// </summary>
     private void FindTruncatedSegment()
     {

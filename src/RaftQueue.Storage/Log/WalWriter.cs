@@ -70,16 +70,17 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public void Add(WalOperation operation)
     {
-        // A release discards entries that a checkpoint covers. If they are already written, it bypasses the queue, because it may
-        // free the space that the queued entries are waiting for.
+        // A release operation discards log entries that a checkpoint covers. If those entries are already written, the release
+        // bypasses the write queue, because it may free the disk space that queued writes are waiting for.
         if (operation.Kind == WalOperationKind.Release && operation.Position.Index <= _rows[operation.Shard.Value].Last.Index)
         {
             ApplyRelease(operation);
             return;
         }
 
-        // A restart from a received checkpoint may abandon entries. The old end of the log (the vote floor) then restricts this
-        // node's votes. Set it before the restart is added to a batch, so that both become durable in the same batch.
+        // Restarting the log at a checkpoint received from a peer may discard entries. The node may then vote only for candidates
+        // whose log reaches its former last entry (the vote floor). Set the floor before queuing the restart, so that both become
+        // durable in the same write.
         ref ShardRow row = ref _rows[operation.Shard.Value];
         if (!row.Floor.IsUpToDateWith(operation.Floor))
             row = row with { Floor = operation.Floor };
@@ -237,7 +238,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         }
     }
 
-    /// <summary>Adds as much of the operation as fits. Returns whether all of it is in the batch.</summary>
+    /// <summary>
+    /// Adds as much of the log operation to the current write batch as fits. Returns whether all of it is in the batch.
+    /// </summary>
     private bool AddToBatch(WalOperation operation)
     {
         int shard = operation.Shard.Value;

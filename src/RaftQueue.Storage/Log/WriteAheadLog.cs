@@ -77,8 +77,9 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
     public bool IsFull => _segments.IsFull;
 
     /// <summary>
-    /// Gets whether recovery would detect corruption of any written entry instead of mistaking it for an interrupted write. Valid
-    /// only while <see cref="RunOnce"/> is not running.
+    /// Gets whether every written entry is followed on disk by proof that it was synced. Recovery then reports damage to any
+    /// entry as corruption instead of mistaking it for an interrupted write. Valid only while <see cref="RunOnce"/> is not
+    /// running.
     /// </summary>
     internal bool IsMarked => _writer.IsMarked;
 
@@ -309,8 +310,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         long now = _clock.MonotonicMicroseconds;
         long next = _writer.IsSynced ? ILoopBody.Never : SyncWhenDue(now);
 
-        // If the pending operations found no disk space, write an empty batch that durably records which entries are no longer
-        // needed. This may free a segment for those operations.
+        // If the pending writes found no disk space, write a batch without entries that durably records which entries are no
+        // longer needed. This may free a log segment for those writes.
         bool again = wrote || (_writer.HasPending && _writer.HasUnwrittenRelease && _writer.WriteMark());
         _writer.Trim();
         if (_writer.HasPending)

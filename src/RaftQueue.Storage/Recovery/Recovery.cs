@@ -10,8 +10,11 @@ namespace RaftQueue.Storage;
 /// </summary>
 internal static class Recovery
 {
-    /// <summary>Scans the log, copies its tail, and opens it for appending.</summary>
-    /// <exception cref="DiskException">There is neither a spare nor space for one segment.</exception>
+    /// <summary>
+    /// Recovers the log at startup: scans its segments, copies the writes that may not have been synced to a new segment, and
+    /// opens the log for appending.
+    /// </summary>
+    /// <exception cref="DiskException">There is neither a spare segment file nor disk space for a new one.</exception>
     /// <exception cref="StorageCorruptedException">The newest segment is truncated.</exception>
     public static RecoveredLog Run(IDisk disk, IClock clock, string walDirectory, WalOptions options)
     {
@@ -108,7 +111,8 @@ internal static class Recovery
         scan.SyncedTo.Segment == old.Sequence ? Math.Min(scan.SyncedTo.Offset, scan.End) : SegmentHeader.Size;
 
     /// <summary>
-    /// Enlarges the fresh segment if the copied tail would not fit, as can happen if the old segment was larger.
+    /// Enlarges the new segment if the end of the log, which recovery copies into it, would not fit. This can happen if the old
+    /// segment was larger.
     /// </summary>
     private static Segment EnsureSpace(SegmentStore store, Segment fresh, int tailBytes, WalOptions options)
     {

@@ -18,7 +18,7 @@ internal sealed class ReplayedShard
     /// </summary>
     public ShardRow Recorded { get; private set; }
 
-    /// <summary>Gets the entries that the node may use. Set by <see cref="Finish"/>.</summary>
+    /// <summary>Gets the recovered log entries that the node may use. Set by <see cref="Finish"/>.</summary>
     public EntrySlots Slots { get; private set; } = new();
 
     /// <summary>
@@ -53,8 +53,8 @@ internal sealed class ReplayedShard
     }
 
     /// <summary>
-    /// Prepares to replay an append record, dropping any entries that it replaces. The caller then passes each of its entries to
-    /// <see cref="Add"/>.
+    /// Prepares to replay a log record that appends a run of consecutive entries, and drops any earlier entries that the run
+    /// overwrites. The caller then passes each new entry to <see cref="Add"/>.
     /// </summary>
     public void BeginRun(BatchRecord run)
     {

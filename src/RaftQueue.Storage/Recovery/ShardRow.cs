@@ -14,7 +14,8 @@ namespace RaftQueue.Storage;
 internal readonly record struct ShardRow(LogPosition Released, LogPosition Last, LogPosition Floor)
 {
     /// <summary>
-    /// The encoded size: shard u16, then term i64 and index i64 of each of the three positions, in their in-memory layout.
+    /// The encoded size: the shard (u16), then the term (i64) and index (i64) of each of <c>Released</c>, <c>Last</c> and
+    /// <c>Floor</c>, in their in-memory layout.
     /// </summary>
     public const int Size = 2 + (3 * 16);
 
@@ -31,8 +32,8 @@ internal readonly record struct ShardRow(LogPosition Released, LogPosition Last,
     }
 
     /// <summary>
-    /// Returns the shard's state for a log that now ends at <paramref name="last"/>. <c>Floor</c>, the position at which the log
-    /// ended before it lost entries, is cleared if the log has reached it again.
+    /// Returns this row updated for a log that now ends at <c>last</c>. If the log once lost entries, <c>Floor</c> records where
+    /// it ended before the loss, and is cleared once the log reaches that position again.
     /// </summary>
     public ShardRow EndingAt(LogPosition last) => this with { Last = last, Floor = last.IsUpToDateWith(Floor) ? default : Floor };
 }

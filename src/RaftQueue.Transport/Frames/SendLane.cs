@@ -38,8 +38,8 @@ internal sealed class SendLane(long maxBytes)
     }
 
     /// <summary>
-    /// Dequeues the next buffer of frames. Returns null if the next item is a message that is longer than a frame and still has
-    /// to be fragmented.
+    /// Dequeues the next buffer of encoded frames to send. Returns null if the next item is instead a message too long for one
+    /// frame, which the caller must dequeue in pieces with <c>TakeFragment</c>.
     /// </summary>
     public SendChunk? TakeChunk()
     {

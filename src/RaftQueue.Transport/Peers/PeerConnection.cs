@@ -173,7 +173,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     }
 
     /// <summary>
-    /// Sends the queued messages and Goodbye, and then closes, all within the close timeout. Thread-safe and non-blocking.
+    /// Sends the queued messages and a <c>Goodbye</c> frame, and then closes the connection, all within the close timeout.
+    /// Thread-safe and non-blocking.
     /// </summary>
     internal void CloseGracefully()
     {

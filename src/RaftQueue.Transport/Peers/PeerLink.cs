@@ -336,9 +336,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         switch (response.Cause)
         {
             case GoodbyeMessage.Cause.AlreadyRunning:
-                // The peer reports that another process has this node's id. If this process was connected before, it ignores the
-                // first such report instead of exiting. That leaves time for another node to reject the other process, so that
-                // the two processes do not both exit.
+                // The peer reports that another process uses this node's id, which normally makes this process exit. If this
+                // process was connected before, it ignores the first such report. That leaves time for another node to reject the
+                // duplicate process, so that the two do not both exit.
                 bool waits;
                 lock (_gate)
                     (waits, _waitsForRival) = (_waitsForRival, false);

@@ -179,7 +179,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception) when (exception is EndOfStreamException || exception.InnerException is SocketException)
         {
-            // The dialer abandoned the connection, as a node does when it accepts an inbound one in the meantime.
+            // The connecting peer closed the connection during the handshake. This is normal if it has accepted a connection from
+            // this node in the meantime.
         }
         catch (Exception exception) when (exception is IOException or AuthenticationException)
         {

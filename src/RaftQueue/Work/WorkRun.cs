@@ -46,7 +46,8 @@ internal sealed class WorkRun(
         catch (Win32Exception exception)
             when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
         {
-            // Every other job would fail too, so release this one instead of using up its attempts.
+            // The command is missing or not executable, so every job would fail. Stop the worker, and release this job instead of
+            // using up its attempts.
             CannotStart = exception.Message;
             await abort.CancelAsync();
             return JobOutcome.Release();
@@ -98,9 +99,9 @@ internal sealed class WorkRun(
     }
 
     /// <summary>
-    /// Attaches the follow-up jobs that the command wrote to the job's run. The follow-ups for the case that the job becomes dead
-    /// are read even after a success, because the worker chooses between the success and failure lists by the outcome that it
-    /// finally reports. An invalid file fails the attempt.
+    /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>run</c>. Those for the case that
+    /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
+    /// it finally reports. An invalid file fails the attempt.
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
     {

@@ -67,7 +67,8 @@ internal sealed class SavedWork
     }
 
     /// <summary>
-    /// Asserts that everything was restored unchanged, except that the lease has expired, and that no version or fence is reused.
+    /// Asserts that the cluster restored from a backup has the saved data unchanged, except that the saved job's lease has
+    /// expired. Also asserts that no job version or fencing token is reused.
     /// </summary>
     public async Task AssertRestoredAsync(RaftQueueClient copy)
     {

@@ -27,7 +27,10 @@ internal sealed class SimNode(ISimWorld cluster, MemberInfo info, int electionTi
     /// </summary>
     public (Term Term, LogIndex Index)? VoteFloor { get; set; }
 
-    /// <summary>Gets or sets the index up to which this core's commits have been checked against the cluster's.</summary>
+    /// <summary>
+    /// Gets or sets the index up to which the entries that this node committed have been checked against those committed by the
+    /// rest of the cluster.
+    /// </summary>
     public LogIndex Checked { get; set; }
 
     public void Start()

@@ -12,7 +12,10 @@ public sealed class BulkCancelTests : IDisposable
 
     private readonly Shard _shard = BulkShard.Create(jobsPerEntry: 1);
 
-    /// <summary>Enqueues a backlog that prevents the cancel from reaching the job under test until the test ends.</summary>
+    /// <summary>
+    /// Enqueues 200 jobs that a bulk cancel must process first, one per log entry. The cancel therefore does not reach the jobs
+    /// under test until the test ends.
+    /// </summary>
     public BulkCancelTests() => _shard.EnqueueMany(Queue, 200, Old with { DelayMs = 1_000_000 });
 
     public void Dispose() => _shard.Dispose();

@@ -39,7 +39,8 @@ public sealed class MoveTests : IDisposable
 
         Assert.Equal($"{to} [1,2,0,0,0,0,0] oldest 1000000 totals 3/0/0", _shard.Replica.Queue(to));
         _shard.Enqueue(to, new PlainJob { Key = "k" });
-        // The new job that the move created does not hold the unique key, so an enqueue with that key adds another job.
+        // The move created a new job in the target queue without the unique key. The enqueue with that key was therefore not a
+        // duplicate, and added another job.
         Assert.StartsWith($"{to} [1,3,", _shard.Replica.Queue(to), StringComparison.Ordinal);
     }
 

@@ -129,7 +129,7 @@ public sealed class OperationTests : IDisposable
         OperationId cancel = Begin(BulkAction.Cancel, new ModelFilter { Queue = "q" });
         JobId later = _shard.Enqueue("q", new PlainJob())[0];
         Assert.StartsWith("running", _shard.Replica.Operation(cancel), StringComparison.Ordinal);
-        // each log entry either selects 333 jobs for the bulk cancel or processes 250
+        // The number of log entries needed: each one either selects 333 jobs for the bulk cancel or processes 250.
         Assert.InRange(RunToTheEnd(), 11, 14);
         Assert.Equal("done 2000/1999/1", _shard.Replica.Operation(cancel));
         Assert.Equal("q [0,1,2,0,0,1998,0] oldest 1000000 totals 2001/0/0", _shard.Replica.Queue("q"));

@@ -117,8 +117,8 @@ public sealed class LimitTests : IDisposable
     }
 
     /// <summary>
-    /// The rate must hold regardless of when leases are requested, including if a window allows only one job or the burst equals
-    /// all permits of the window.
+    /// The rate limit must hold regardless of when leases are requested, even if it allows only one job per window, or allows all
+    /// of a window's jobs to start at once.
     /// </summary>
     [Theory]
     [InlineData(1, 1_000, null)]
@@ -269,7 +269,10 @@ public sealed class LimitTests : IDisposable
         Assert.StartsWith("Ok", Enqueue(new PlainJob()), StringComparison.Ordinal);
     }
 
-    /// <summary>The <c>onFull: wait</c> setting must also survive a restart.</summary>
+    /// <summary>
+    /// A queue with <c>onFull: wait</c> must report how much free capacity an enqueue has to wait for. The setting must also
+    /// survive a restart.
+    /// </summary>
     [Fact]
     public void AQueueSetToWaitWhenFullReportsItsCapacity()
     {
@@ -301,7 +304,8 @@ public sealed class LimitTests : IDisposable
     }
 
     /// <summary>
-    /// Extending the lease does not extend the timeout, and the worker cannot finish the job after the timeout.
+    /// An attempt must end at the job's timeout even if its lease is extended. After that, the worker can no longer finish the
+    /// job.
     /// </summary>
     [Fact]
     public void AnAttemptTakesNoLongerThanItsTimeout()

@@ -164,7 +164,10 @@ public sealed class NamedLimitTests : IDisposable
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, pages - 5, pages + 5);
     }
 
-    /// <summary>Runs two shards and delivers the messages between them. The second shard owns the limit.</summary>
+    /// <summary>
+    /// A cluster-wide concurrency limit must hold for the jobs of two shards together. The second shard manages the limit's
+    /// permits, and the test delivers the messages between the shards.
+    /// </summary>
     [Fact]
     public void AClusterWideLimitHoldsAcrossShards()
     {
@@ -219,8 +222,8 @@ public sealed class NamedLimitTests : IDisposable
     }
 
     /// <summary>
-    /// Every job must eventually run, even though unused permits are returned to the owning shard, the worker polls late, and the
-    /// limit is set while a job is running.
+    /// Every job under a cluster-wide limit must eventually run, even though the shard returns unused permits to the shard that
+    /// manages the limit, the worker polls late, and the limit is set while a job is running.
     /// </summary>
     [Fact]
     public void AClusterWideLimitStarvesNoJob()

@@ -5,7 +5,10 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
-/// <summary>Opening a state reads only a few pages, and each operation reads only a few more.</summary>
+/// <summary>
+/// Tests that loading a shard's state from a checkpoint reads only a few pages, and that each later operation reads only a few
+/// more.
+/// </summary>
 public sealed class LazyOpeningTests
 {
     private const int Queues = 1500;

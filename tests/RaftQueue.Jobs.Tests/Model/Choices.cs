@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Generates the random choices of one step from its seed.</summary>
+/// <summary>Generates the random choices for one step of a randomized test from that step's seed.</summary>
 public sealed class Choices(int seed)
 {
     private readonly SplitMix64 _random = new((ulong)seed);

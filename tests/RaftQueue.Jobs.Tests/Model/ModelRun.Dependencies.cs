@@ -124,7 +124,10 @@ public sealed partial class ModelRun
             _model.DependencyChanged(number, version, status, wasCancelled, result, key)
         );
 
-    /// <summary>Simulates the other shard receiving a message.</summary>
+    /// <summary>
+    /// Simulates a second shard that receives a message from the shard under test. It records which of its jobs that shard waits
+    /// for, and ignores all other messages.
+    /// </summary>
     private void DeliverToOtherShard(ShardMessage message)
     {
         if (message.Type != CommandType.Await)
@@ -135,7 +138,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Exchanges messages until neither shard has any left and no local job waits for a job of the other shard.
+    /// Exchanges messages between the shard under test and the simulated other shard, until none are left and no local job waits
+    /// for a job of the other shard.
     /// </summary>
     private void DrainShardMessages()
     {

@@ -3,7 +3,7 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Generates commands on leases, some of which have follow-up jobs.</summary>
+/// <summary>Generates commands that act on leased jobs, such as acks. Some of them also enqueue follow-up jobs.</summary>
 public sealed partial class ModelRun
 {
     private List<LeaseToken> Pick(Choices choices)
@@ -21,8 +21,9 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Usually returns null, and occasionally one of the two idempotency keys starting at <paramref name="first"/>, sometimes
-    /// with a conflicting body hash.
+    /// Picks a random idempotency key and request body hash for a command, or usually null for no key. The key is <c>first</c> or
+    /// <c>first + 1</c>, so that keys repeat. The hash sometimes differs, to simulate a key that is reused for a different
+    /// request.
     /// </summary>
     private static (int, int)? Key(Choices choices, int first) =>
         choices.OneIn(6) ? (first + choices.Below(2), choices.Below(5) / 4) : null;

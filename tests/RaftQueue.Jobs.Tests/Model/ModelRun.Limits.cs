@@ -2,10 +2,13 @@ using RaftQueue.Jobs.Tests.Support;
 
 namespace RaftQueue.Jobs.Tests.Model;
 
-/// <summary>Generates named limits, which every second run uses.</summary>
+/// <summary>Generates the named rate and concurrency limits that half of the random test runs use.</summary>
 public sealed partial class ModelRun
 {
-    /// <summary>The name of the only limit that has a rate, which it always has once it is set.</summary>
+    /// <summary>
+    /// The name of the only limit in these tests that restricts the rate. Once it is created, it is never removed and always has
+    /// a rate.
+    /// </summary>
     private const string RatedLimit = "r";
 
     private static readonly string[] NamesOfLimits = ["x", RatedLimit, "y:1", "y:2", "unset"];
@@ -29,8 +32,9 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Generates a random rate limit. All generated rates are so similar that capacity used under one is replenished within the
-    /// window of any other, so the result does not depend on how long the store remembers an earlier rate.
+    /// Generates a random rate limit from a narrow range. When a test replaces one rate with another, the real store and the
+    /// model may remember earlier job starts for different lengths of time. The rates are so similar that this cannot affect the
+    /// result.
     /// </summary>
     private static RateLimit Rate(Choices choices) => new(4 + choices.Below(2), 700, 1 + choices.Below(3));
 
@@ -41,7 +45,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// In runs with limits, the store has additional timers, so its next due time may be earlier than the model's.
+    /// Checks that the real store and the reference model agree on when the next timer is due. In runs with rate or concurrency
+    /// limits, the store has additional timers, so its time may be earlier.
     /// </summary>
     private void CompareNextDue()
     {

@@ -11,8 +11,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Jobs.Tests.Model;
 
 /// <summary>
-/// Runs steps against the reference model and two replicas. One replica only follows, and is periodically reopened from its
-/// pages.
+/// Runs the same test steps against the reference model and two replicas of the job store. One replica acts as a follower, and is
+/// periodically reopened from its stored pages.
 /// </summary>
 public sealed partial class ModelRun : IDisposable
 {
@@ -144,8 +144,8 @@ public sealed partial class ModelRun : IDisposable
     {
         string queue = choices.OneIn(12) ? choices.Of(QueueNames) : choices.Of("a", "b");
         (int, int)? key = choices.OneIn(8) ? (2 + choices.Below(3), choices.Below(5) / 4) : null;
-        // Keyed enqueues are always batches, because the same key and body hash must not identify both a single and a batch
-        // request.
+        // An enqueue with an idempotency key is always generated as a batch. Otherwise the same key and body hash could identify
+        // both a single-job request and a batch request.
         bool single = key is null && choices.OneIn(2);
         var jobs = new List<PlainJob>();
         for (int i = single ? 1 : 1 + choices.Below(4); i > 0; i--)
@@ -277,8 +277,8 @@ public sealed partial class ModelRun : IDisposable
     }
 
     /// <summary>
-    /// Simulates the leader handling an outbox message: either delivers it to its target shard, which here is the same shard, or
-    /// confirms its outcome.
+    /// Simulates the leader handling a pending cross-shard message: either delivers it to its target shard, which in this test is
+    /// the sender itself, or records its outcome in the sender.
     /// </summary>
     private void Move(Choices choices)
     {

@@ -22,7 +22,10 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     private readonly string _dependencies = BulkShard.QueueOf(otherShard, "dependencies");
     private JobId _dependency;
 
-    /// <summary>Runs the scenario and returns the word that the table cell should begin with.</summary>
+    /// <summary>
+    /// Runs the scenario and returns its outcome (<c>yes</c>, <c>no</c>, <c>stays</c> or <c>rejected</c>), which must match the
+    /// corresponding cell of the table in docs/consistency.md.
+    /// </summary>
     public string Observe(string path)
     {
         if (FollowPath(path, JobWithProperty()) is not { } job)
@@ -154,8 +157,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     }
 
     /// <summary>
-    /// Lets the job's lease expire and then releases the job with the expired token. A job with a dependency cannot be leased, so
-    /// its dependency is acked late instead.
+    /// Leases the job, lets the lease expire, and then releases the job with the expired token. A job with a dependency cannot be
+    /// leased, so in that case the dependency is leased instead, and acked after its lease has expired.
     /// </summary>
     private JobId LateToken(PlainJob job)
     {
@@ -214,8 +217,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     }
 
     /// <summary>
-    /// Returns whether the job is held back until <paramref name="release"/> is called. In either case the job must run exactly
-    /// once.
+    /// Returns whether the job can be leased only after the <c>release</c> callback has run. Also asserts that the job runs
+    /// exactly once, whatever the result.
     /// </summary>
     private bool RunsOnlyAfter(JobId job, string queue, Action release)
     {

@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
-/// <summary>Drives all data structures with one history, as the job state does. Each item is stored in every structure.</summary>
+/// <summary>
+/// Applies one sequence of operations to a record slab, a blob store, a tree and a hash index that share a page store, as they do
+/// in the real job state. Each item is stored in all four.
+/// </summary>
 internal sealed class MixedState
 {
     private const int RecordSize = 40;

@@ -45,7 +45,7 @@ public sealed class Shard(Replica replica) : IDisposable
         return [.. Tokens];
     }
 
-    /// <summary>Advances the clock and applies a tick.</summary>
+    /// <summary>Advances the clock and applies a <c>Tick</c> command, so that due timers fire.</summary>
     public void Advance(long milliseconds)
     {
         Now += milliseconds;

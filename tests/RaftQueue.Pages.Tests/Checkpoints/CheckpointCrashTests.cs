@@ -158,7 +158,7 @@ public sealed class CheckpointCrashTests
                 world.ByIndex[found].AssertHeldBy(loaded);
         }
 
-        // The recovered checkpoint survives another crash, and the same installation then succeeds.
+        // The recovered checkpoint must survive another crash, and installing the peer's checkpoint again must then succeed.
         world.Disk.Crash(CrashMode.PowerLoss);
         world.ReopenFile();
         Assert.Equal(found, world.File.Newest!.Index.Value);

@@ -22,8 +22,8 @@ public sealed class CheckpointDisownTests
     public void ACrashWhileInstallingAPeersCheckpointIsSafe(int checkpoints) => CrashAtEveryOperation(checkpoints, Install);
 
     /// <summary>
-    /// After a rollback, the older checkpoint replaces the newest one. A crash at any operation must leave the older checkpoint,
-    /// the abandoned newest one, or the next one.
+    /// A rollback abandons the newest checkpoint in favor of the older one, and the next checkpoint is then written. A crash at
+    /// any disk operation of that write must leave one of these three checkpoints intact.
     /// </summary>
     [Theory]
     [InlineData(2)]

@@ -67,7 +67,10 @@ public sealed class CheckpointInstallRestartTests
         }
     }
 
-    /// <summary>The process is killed repeatedly, and each run resumes where the previous one stopped.</summary>
+    /// <summary>
+    /// The process is killed repeatedly while it installs a peer's checkpoint. After each restart, the installation must resume
+    /// where it stopped.
+    /// </summary>
     [Fact]
     public void EveryRestartMakesProgress()
     {
@@ -93,8 +96,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// An interrupted transfer must also resume on a node that loads its own checkpoint and evicts pages before it learns that it
-    /// is lagging.
+    /// An interrupted checkpoint transfer must also resume if the restarted node first loads its own checkpoint and evicts pages
+    /// to the file, and only then learns that it needs the peer's checkpoint.
     /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
@@ -147,7 +150,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// The same process starts a second installation, as it would if the first ran out of space or was abandoned.
+    /// A second attempt to install a checkpoint in the same process, as after the first ran out of space or was abandoned, must
+    /// resume where the first stopped.
     /// </summary>
     [Fact]
     public void ARetryInTheSameProcessAlsoResumes()
@@ -189,8 +193,9 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// Crashes at every operation of the second run, which reuses the pages that the first run left. Either the old or the new
-    /// checkpoint must be intact, and the third run must complete.
+    /// A checkpoint installation is interrupted, and a second attempt reuses the pages that the first one fetched. The test
+    /// crashes that second attempt at each disk operation in turn. Either the old or the new checkpoint must be intact, and a
+    /// third attempt must complete.
     /// </summary>
     [Fact]
     public void ACrashAtAnyOperationOfTheSecondRunIsSafe()
@@ -216,7 +221,10 @@ public sealed class CheckpointInstallRestartTests
         }
     }
 
-    /// <summary>Half of the pages that the first run left are corrupted before the second run checks them.</summary>
+    /// <summary>
+    /// A checkpoint transfer is interrupted by a crash, and half of the pages fetched so far are then corrupted. The next
+    /// transfer must fetch those pages again.
+    /// </summary>
     [Fact]
     public void CorruptedLeftoverPagesAreFetchedAgain()
     {
@@ -317,8 +325,8 @@ public sealed class CheckpointInstallRestartTests
     }
 
     /// <summary>
-    /// All pages change and are evicted while the pages left by an interrupted transfer are retained. Those must be discarded
-    /// before the file exceeds three copies of the state.
+    /// The file still holds pages from an interrupted checkpoint transfer while all of the node's own pages change and are
+    /// evicted to it. The leftover pages must be discarded before the file grows beyond three copies of the state.
     /// </summary>
     [Fact]
     public void LeftoverPagesAreDiscardedBeforeTheFileExceedsItsBound()

@@ -96,7 +96,10 @@ public sealed class CheckpointModelTests
         Assert.Equal(world.Store.ComputeRootHash(), one.RootHash);
     }
 
-    /// <summary>Entire leaves of the page table are emptied and refilled.</summary>
+    /// <summary>
+    /// Ranges of pages are freed and reallocated, so that entire leaves of the page table are emptied and refilled. Each
+    /// checkpoint's hash must still equal the hash computed from the current pages.
+    /// </summary>
     [Fact]
     public void LeavesThatEmptyAndFillAgainLeaveNoTrace()
     {
@@ -137,7 +140,7 @@ public sealed class CheckpointModelTests
             if (kind != DiskOperation.Write)
                 return;
 
-            // Count every write at the largest size that the checkpoint writer uses.
+            // The callback does not receive the size of a write, so assume the largest size that the checkpoint writer uses.
             maxUnsynced = Math.Max(maxUnsynced, unsynced += world.Options.SliceBytes);
         };
         for (int i = 0; i < 2000; i++)
@@ -149,7 +152,8 @@ public sealed class CheckpointModelTests
         Assert.InRange(maxUnsynced, 1, world.Options.SyncBytes);
     }
 
-    // Each number seeds one step, including its kind and the pages it touches, so that a shorter list is a simpler case.
+    // Runs one random operation per element of `steps`. Each number alone seeds its operation, including its kind and the pages
+    // it touches, so a failing case can be simplified by removing elements.
     private static void Run(ushort[] steps, int residentPages, bool writesAhead)
     {
         var world = new CheckpointWorld((ulong)steps.Length, residentPages: residentPages, writesAhead: writesAhead);

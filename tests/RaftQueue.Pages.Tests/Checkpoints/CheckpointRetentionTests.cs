@@ -38,8 +38,9 @@ public sealed class CheckpointRetentionTests
     }
 
     /// <summary>
-    /// Crashes at each disk operation while a new checkpoint overwrites one that no majority has confirmed. The last confirmed
-    /// checkpoint must be intact afterwards, and the newest is either that one or one of the two later ones.
+    /// Crashes at each disk operation while a new checkpoint overwrites one whose hash no majority has confirmed. Afterwards, the
+    /// last confirmed checkpoint must be intact, and the file's newest checkpoint must be the confirmed one, the unconfirmed one
+    /// or the new one.
     /// </summary>
     [Fact]
     public void ACrashLeavesTheAgreedOne()
@@ -68,8 +69,8 @@ public sealed class CheckpointRetentionTests
     }
 
     /// <summary>
-    /// Until a majority has confirmed a checkpoint's hash, a rollback would return to the empty state, so the file keeps only the
-    /// newest checkpoint.
+    /// Until a majority has confirmed the hash of some checkpoint, a node whose state diverges would roll back to the empty
+    /// state. An older checkpoint is of no use for that, so the file must keep only the newest.
     /// </summary>
     [Fact]
     public void WithoutAnAgreedOneOnlyTheNewestIsKept()
@@ -84,8 +85,8 @@ public sealed class CheckpointRetentionTests
     }
 
     /// <summary>
-    /// The file holds three copies of the state and a fourth is needed, so the checkpoint in progress is aborted. The next one
-    /// succeeds because fewer pages change.
+    /// The file has space for three copies of the state but needs a fourth, so the checkpoint in progress must be aborted, and
+    /// the one that a majority agreed on must be kept. The next checkpoint succeeds because fewer pages change.
     /// </summary>
     [Fact]
     public void WithoutSpaceTheAgreedCheckpointIsKeptAndTheNewOneIsAborted()

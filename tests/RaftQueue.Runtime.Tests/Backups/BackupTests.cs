@@ -106,8 +106,8 @@ public sealed class BackupTests
     }
 
     /// <summary>
-    /// One restored member responds during bootstrap, but crashes before it has heard from all the others. After its restart it
-    /// must still become a voter.
+    /// In a cluster restored from a backup, one member responds to the others during bootstrap, but crashes before it has heard
+    /// from all of them. After its restart it must still become a voter.
     /// </summary>
     [Fact]
     public void AMemberThatComesLateFollowsTheOthers()
@@ -160,7 +160,8 @@ public sealed class BackupTests
     }
 
     /// <summary>
-    /// An operator repairs one node by restoring a backup, although an empty directory would have been sufficient.
+    /// An operator restores a backup on one node of a running cluster, although an empty directory would have been sufficient.
+    /// The node must discard the backup and reach the same state as the others.
     /// </summary>
     [Fact]
     public void ANodeThatIsRestoredIntoARunningClusterDoesNoHarm()
@@ -171,7 +172,8 @@ public sealed class BackupTests
         for (int i = 0; i < 20; i++)
             cluster.Enqueue(cluster[1], "a", "2");
         WipeAndRestore(cluster, cluster[3], own);
-        // The node discards the backup by itself and restarts empty.
+        // The restored node stops because its state diverges from the cluster's. It must discard the backup without an operator's
+        // help and restart empty.
         Assert.Throws<StateDivergedException>(() => AwaitVoter(cluster, cluster[3]));
         cluster.Crash(cluster[3], CrashMode.ProcessDeath);
         cluster.Start(cluster[3]);
@@ -203,7 +205,8 @@ public sealed class BackupTests
         SimulatedNode victim = cluster[3];
         cluster.NodeFailed = (node, exception) =>
         {
-            // The node restarts with the other nodes' state.
+            // The victim is expected to stop because its state differs from the cluster's. After a restart, it takes over the
+            // other nodes' state.
             if (node != victim || exception is not StateDivergedException)
                 return false;
             cluster.Crash(node, CrashMode.ProcessDeath);

@@ -10,7 +10,8 @@ public sealed class ConsistentBackupTests
     private const long DayMs = 86_400_000;
 
     /// <summary>
-    /// One case restores after a day, which is long after the idempotency window in which a shard recognizes a repeated message.
+    /// Every step of a workflow that spans shards must happen exactly once after a restore. This must hold even if the backup is
+    /// restored a day later, long after a shard would normally have forgotten which messages it has received.
     /// </summary>
     [Theory]
     [InlineData(1, 1_000)]

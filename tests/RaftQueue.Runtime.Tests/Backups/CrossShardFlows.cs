@@ -10,9 +10,9 @@ using RaftQueue.Simulation;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// A workload of orders that uses every kind of cross-shard message: a payment takes a permit of a cluster-wide limit and is
-/// followed by a receipt, a shipment depends on the payment, a notice fails into a dead letter queue, and a draft is moved to
-/// another queue.
+/// A workload of orders that uses every kind of message between shards. Each payment job takes a permit of a cluster-wide limit
+/// and has a receipt job as its follow-up. A shipment job depends on the payment, a notice job fails and goes to a dead letter
+/// queue, and a draft job is moved to another queue.
 /// </summary>
 internal sealed class CrossShardFlows(SimulatedCluster cluster)
 {
@@ -89,7 +89,9 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         );
     }
 
-    /// <summary>From now on workers process payments, shipments and notices whenever the cluster runs.</summary>
+    /// <summary>
+    /// Starts workers for the payment, shipment and notice queues. They process jobs whenever the simulated cluster runs.
+    /// </summary>
     public void StartWorkers() =>
         cluster.AfterStep = () =>
         {
@@ -104,7 +106,10 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
 
     public bool HasShipped(int orders) => Count(s_shipments, JobState.Succeeded) >= orders;
 
-    /// <summary>Runs the workers until all orders are done, and asserts that each step happened once.</summary>
+    /// <summary>
+    /// Runs the workers until the test's order-processing workflows have all finished, and asserts that each step ran once per
+    /// order.
+    /// </summary>
     public void AssertAllOrdersAreDone()
     {
         StartWorkers();
@@ -115,8 +120,8 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// Asserts that every step of every order happens exactly once, and that no permit of the cluster-wide concurrency limit was
-    /// lost or duplicated.
+    /// Asserts that each step of the test's order workflow, such as payment and shipment, happens exactly once per order, and
+    /// that no permit of the cluster-wide concurrency limit was lost or duplicated.
     /// </summary>
     public void AssertEveryStepHappensOnce()
     {
@@ -203,7 +208,10 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
 
     private static ShardId ShardOf(string queue) => QueueName.ShardOf(Utf8(queue), Shards);
 
-    /// <summary>Returns a queue name in the shard at the given distance from the shard that counts the limit's permits.</summary>
+    /// <summary>
+    /// Returns a queue name that hashes to the shard whose number is <c>distance</c> higher, wrapping around, than that of the
+    /// shard that manages the test's cluster-wide limit.
+    /// </summary>
     private static string QueueIn(string prefix, int distance) =>
         Enumerable
             .Range(0, 1_000)

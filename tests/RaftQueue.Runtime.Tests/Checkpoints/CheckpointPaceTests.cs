@@ -17,8 +17,8 @@ public sealed class CheckpointPaceTests
     public void TheWriterPausesThreeTimesAsLongAsItWorked()
     {
         long[] pauses = MeasureWriterPauses(isBusy: true);
-        // The writer pauses between writes of 256 KiB, so a megabyte takes four writes. It does not pause between the last one
-        // and the superblock (the file header).
+        // The checkpoint writer pauses between writes of 256 KiB, so a megabyte takes four writes. It does not pause between the
+        // last of them and the write of the file header.
         Assert.True(pauses.Length >= 2, $"only {pauses.Length} pauses");
         Assert.All(pauses, pause => Assert.True(pause >= 3 * WriteMicroseconds, $"the pause was only {pause} us"));
     }
@@ -78,8 +78,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// If the newest checkpoint turns out to be corrupted, the previous one plus the log must reach the same index. If a
-    /// checkpoint were committed too early, a power loss could leave the log ending before it.
+    /// A checkpoint must not be committed until the local log is durable up to its index. If the checkpoint later turns out to be
+    /// corrupted, the previous one plus the log must restore the same state, even after a power loss.
     /// </summary>
     [Fact]
     public void ACheckpointIsCommittedOnlyWhenTheLocalLogReachesIt()
@@ -146,7 +146,10 @@ public sealed class CheckpointPaceTests
         );
     }
 
-    /// <summary>Work that a restart would have to replay triggers a checkpoint, even if it produced little log.</summary>
+    /// <summary>
+    /// A checkpoint must be triggered when the entries since the last one took long to apply, even if they are small, because a
+    /// restart would have to repeat that work.
+    /// </summary>
     [Theory]
     [InlineData(2_600_000, 2_000, true)]
     [InlineData(1_200_000, 12_000, true)]
@@ -169,7 +172,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// Without a pause between checkpoints, a machine that barely keeps up would write them continuously and become even slower.
+    /// After a slow checkpoint, the next one must be delayed unless twice the usual amount of work has been applied. Otherwise a
+    /// machine that barely keeps up would write checkpoints continuously and become even slower.
     /// </summary>
     [Theory]
     [InlineData(3_000_000, 6_500, false)]
@@ -195,8 +199,8 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// Checkpoints reclaim space, so they must also occur in an idle cluster. The same applies to a node that returns after all
-    /// others have finished.
+    /// After a purge, the checkpoint file must shrink even if the cluster is idle, which requires further checkpoints. It must
+    /// also shrink on a node that was down until the others had finished.
     /// </summary>
     [Theory]
     [Trait("Category", "Long")]
@@ -315,8 +319,9 @@ public sealed class CheckpointPaceTests
     }
 
     /// <summary>
-    /// A node skips a checkpoint only if the log index that the leader chose for it was already committed when the node started.
-    /// Otherwise a node under load would write no checkpoint until it has caught up.
+    /// A node may skip a checkpoint only if the checkpoint's log index, which the leader chooses, was already committed when the
+    /// node started. It must write later ones even if it is behind in applying entries, or a node under load would write none
+    /// until it has caught up.
     /// </summary>
     [Fact]
     public void APositionChosenAfterTheStartIsWrittenDespiteABacklog()

@@ -81,7 +81,10 @@ public sealed class DirectoryCheckTests
         Assert.Contains(report.Notes, note => note.Contains("a peer's checkpoint was being fetched", StringComparison.Ordinal));
     }
 
-    /// <summary>The superblock and the pages each have valid checksums, but they belong to different states.</summary>
+    /// <summary>
+    /// The checkpoint's header (superblock) and its pages all have valid checksums, but belong to different states. The check
+    /// must report the mismatch.
+    /// </summary>
     [Theory]
     [InlineData(12)] // the offset of the shard id in the superblock
     [InlineData(24)] // the offset of the log index

@@ -206,8 +206,9 @@ public sealed class DiscardedLogTests
         );
 
     /// <summary>
-    /// The third node lacks entries that the corrupted node and the leader committed together, and the leader is down for a
-    /// while.
+    /// A follower with corrupted data crashes at various points of its recovery, and then the leader goes down. The third node
+    /// lacks entries that those two committed together. No leader may be elected without those entries, and every acknowledged
+    /// job must survive.
     /// </summary>
     [Theory]
     [Trait("Category", "Long")]

@@ -94,8 +94,8 @@ public sealed class HashVotesTests
         roots.AddReported(new NodeId(2), new LogIndex(30), 4);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));
 
-        // This node also has the checkpoint at index 40 and can compare the hashes itself. Only checkpoints that it skipped count
-        // as "undecided elsewhere".
+        // `IsUndecidedElsewhere` considers only checkpoints that this node skipped. This node has the checkpoint at index 40 and
+        // can compare the hashes itself, so the result must stay false.
         roots.Add(new LogIndex(40), 5);
         roots.AddReported(new NodeId(3), new LogIndex(40), 5);
         Assert.False(roots.IsUndecidedElsewhere(Five[..3]));

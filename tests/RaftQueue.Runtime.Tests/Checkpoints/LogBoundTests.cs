@@ -6,7 +6,8 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
-/// The log holds all entries that no checkpoint covers yet, so a leader whose checkpoints stall must reject new work at a bound.
+/// The log must keep all entries that no checkpoint covers yet, so a leader whose checkpoints stall must reject new work once the
+/// log reaches a size limit.
 /// </summary>
 public sealed class LogBoundTests
 {

@@ -51,8 +51,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// The sender is the node that finds the corruption while sending its checkpoint. It must report its repair progress as shown
-    /// by GET /v1/cluster, and sync pages that arrive together only once.
+    /// A node finds corrupt pages in its own checkpoint while sending it to a peer. It must report its repair progress in the
+    /// status for GET /v1/cluster, and use a single disk sync for replacement pages that arrive together.
     /// </summary>
     [Fact]
     public void RepairProgressIsReportedAndManyPagesShareOneSync()
@@ -145,7 +145,8 @@ public sealed class PageRepairTests
     }
 
     /// <summary>
-    /// Two nodes cannot read any of their state, but only they hold the last acknowledged entries. Their logs must be kept.
+    /// Two of three nodes lose their checkpoints, but only their logs contain the last acknowledged entries. They must keep those
+    /// logs, so that no acknowledged job is lost.
     /// </summary>
     [Theory]
     [InlineData(true)]
@@ -233,7 +234,8 @@ public sealed class PageRepairTests
         );
         long corruptedPages = sender.Node!.Status().Shards[0].Repair!.PagesNeeded;
         cluster.AfterStep = () => sender.Node!.Parts.Files.SetInDoubt(new ShardId(0), true);
-        // The sender retries every ten seconds. By now the receiver may have the leader's state, including those pages.
+        // The node with the corrupt pages (`sender`) retries their repair every ten seconds. By now the node that was fetching
+        // its checkpoint may have the leader's state, including intact copies of those pages.
         cluster.RunFor(15_000);
         cluster.AfterStep = null;
         cluster.Network.Heal();
@@ -259,7 +261,9 @@ public sealed class PageRepairTests
         return (leader, sender, receiver);
     }
 
-    /// <summary>Flips a bit in every tenth slot that holds only payload. Such pages are not read by normal operations.</summary>
+    /// <summary>
+    /// Flips a bit in every tenth checkpoint page that holds only job payloads. Normal operations do not read such pages.
+    /// </summary>
     private static int Corrupt(FakeDisk disk)
     {
         byte[] content = disk.ReadAll(Checkpoint);

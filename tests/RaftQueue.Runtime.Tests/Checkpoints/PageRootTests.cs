@@ -68,9 +68,9 @@ public sealed class PageRootTests
         Assert.NotEmpty(stopped);
         Assert.All(cluster.Nodes, node => Assert.False(node.Disk.FileExists(RepairMarker)));
 
-        // All three states differ, but a node stops only after it has seen the hashes of both others. The hash of the first node
-        // to stop may have been lost, even after a restart. The remaining nodes then keep running, but cannot determine which
-        // state is correct and must serve no requests.
+        // All three nodes have different states, and each must eventually stop. A node stops only after it has seen the state
+        // hashes of both others, and the hash of the first node to stop may be lost, even after that node restarts. Meanwhile,
+        // the running nodes cannot determine which state is correct and must serve no requests.
         for (int i = 0; i < 10 && stopped.Distinct().Count() < 3; i++)
         {
             foreach (SimulatedNode node in cluster.Nodes.FindAll(node => node.IsRunning))
@@ -121,7 +121,8 @@ public sealed class PageRootTests
         SimulatedCluster cluster = Started(seed: 205);
         (SimulatedNode leader, SimulatedNode third, SimulatedNode diverged) = CauseDisagreementAtSkippedPosition(cluster);
 
-        // Make one of the two disagreeing nodes the leader. It serves no requests, so no load can trigger another checkpoint.
+        // Make the node with the correct state the leader. Because its state hash is disputed, it serves no requests, so no
+        // client load can trigger another checkpoint.
         cluster.RunUntil(() => cluster.Leader() is not null, "a leader is elected");
         cluster.RunFor(500);
         cluster.AwaitLeader().Node!.Parts.Replica.Post(new HandOver(new ShardId(0), leader.Id));
@@ -142,8 +143,8 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// Two nodes disagree about a checkpoint that the third node skipped. When the third node leads, it must break the tie even
-    /// without load, and only the diverged node may stop.
+    /// Two nodes report different state hashes for a checkpoint that the third node skipped. When the third node leads, it must
+    /// break the tie even in an idle cluster, and only the node whose state diverged may stop.
     /// </summary>
     [Theory]
     [InlineData(208)]
@@ -177,8 +178,9 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// The leader and a diverged node, which is now down, disagreed about a checkpoint that the third node skipped. The leader
-    /// must resume service once the third node reports the same hash for the next checkpoint.
+    /// The leader's checkpoint hash differs from that of a diverged node, which is now down. The third node skipped that
+    /// checkpoint, so it cannot break the tie. The leader must resume service once the third node reports the same hash as the
+    /// leader for the next checkpoint.
     /// </summary>
     [Fact]
     public void AnUnconfirmedLeaderResumesOnceAMajorityAgreesOnALaterPosition()
@@ -201,8 +203,8 @@ public sealed class PageRootTests
 
     /// <summary>
     /// A voter reports a checkpoint that the leader does not have, so the leader has no hash to compare. The voter may be waiting
-    /// for a majority to confirm its state, because its hash differed from that of a node that has since been reset. The leader
-    /// must trigger exactly one more checkpoint so that all nodes can compare hashes.
+    /// for a majority to confirm its state, after an earlier hash mismatch with a node that has since been reset. The leader must
+    /// trigger exactly one more checkpoint so that all nodes can compare hashes.
     /// </summary>
     [Fact]
     public void APositionThatOnlyOneVoterHasTriggersAnotherWithoutLoad()
@@ -336,8 +338,8 @@ public sealed class PageRootTests
     }
 
     /// <summary>
-    /// Enqueues jobs until the given nodes, or all running nodes, have a new checkpoint, then gives them time to compare their
-    /// page roots.
+    /// Enqueues jobs until the given nodes, or all running nodes, have a new checkpoint, then gives them time to compare the root
+    /// hashes of their checkpoints.
     /// </summary>
     internal static void RunUntilNextCheckpoint(SimulatedCluster cluster, params SimulatedNode[] nodes)
     {

@@ -40,8 +40,8 @@ public sealed class StateCorruptionTests
     }
 
     /// <summary>
-    /// The logs of the two corrupted nodes are intact, but cannot rebuild the state because they start after the corrupted
-    /// checkpoints. The third node has everything that was acknowledged.
+    /// Two nodes with corrupted checkpoints must recover from the third, which has everything that was acknowledged. Their own
+    /// logs are intact but cannot rebuild the state, because the entries before the checkpoints have been discarded.
     /// </summary>
     [Fact]
     public void TwoCorruptedNodesRecoverFromTheThird()
@@ -67,8 +67,8 @@ public sealed class StateCorruptionTests
     }
 
     /// <summary>
-    /// No node has everything. The third node has its state but lacks the entries that the other two committed together. Those
-    /// two have the entries in their logs but not the preceding state.
+    /// No node has all the data: one node has its state but lacks the entries that the other two committed, and those two have
+    /// the entries in their logs but have lost the state that precedes them. The entries must still survive.
     /// </summary>
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
@@ -96,7 +96,10 @@ public sealed class StateCorruptionTests
         Load(cluster, 3);
     }
 
-    /// <summary>No node has a complete state, but every page is intact on some node.</summary>
+    /// <summary>
+    /// Every node has corrupted pages, but each page is intact on at least one node. The nodes must repair their state from each
+    /// other.
+    /// </summary>
     [Fact]
     public void ThreeNodesWithDifferentCorruptedPagesRepairEachOther()
     {

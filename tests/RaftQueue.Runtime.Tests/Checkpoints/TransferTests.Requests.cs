@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>Tests requests that are pending while a node catches up.</summary>
+/// <summary>Tests client requests that are pending while a node catches up by fetching a checkpoint from a peer.</summary>
 public sealed partial class TransferTests
 {
     [Fact]
@@ -65,8 +65,9 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// A node that is installing a checkpoint does not apply the entry at the checkpoint's index, but can become leader if it has
-    /// the complete log. A lease request that waits there must get the job from that entry once the checkpoint is installed.
+    /// A leader installs a checkpoint instead of applying the entry that enqueued a job. A lease request that is waiting on this
+    /// leader must still get the job once the checkpoint is installed. A node can become leader during an installation if its log
+    /// is complete.
     /// </summary>
     [Fact]
     public void ALeaseRequestGetsAJobFromAnEntryCoveredByTheLeadersCheckpoint()

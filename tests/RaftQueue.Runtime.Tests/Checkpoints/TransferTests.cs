@@ -4,7 +4,9 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A node that lacks state fetches only the pages that differ, regardless of failures during the transfer.</summary>
+/// <summary>
+/// A node that is behind must fetch only the checkpoint pages that differ from its own, even if failures interrupt the transfer.
+/// </summary>
 public sealed partial class TransferTests
 {
     private const string CheckpointPath = "/data/shard-0/checkpoint";
@@ -84,8 +86,9 @@ public sealed partial class TransferTests
     }
 
     /// <summary>
-    /// A node reads the result of a forwarded request from its own state. A node without state must therefore not forward
-    /// requests, because they would be applied but reported as unknown.
+    /// A node that forwards a request to the leader learns the result by applying the entry itself. A node that has no state yet
+    /// must therefore reject requests as not applied. If it forwarded them, they would take effect but their outcome would be
+    /// reported as unknown.
     /// </summary>
     [Fact]
     public void ANodeWithoutStateReportsRequestsAsNotApplied()
@@ -168,7 +171,8 @@ public sealed partial class TransferTests
         AwaitCaughtUp(cluster, victim);
         Assert.InRange(indexes.Count(index => index > LogIndex.Zero), 3, 20);
 
-        // Pages fetched from the first checkpoint are kept, so the transfer covers the state once plus the later changes.
+        // The receiver keeps the pages that it has fetched when it switches to a newer checkpoint, so it downloads the state only
+        // once, plus the pages that changed later.
         Assert.InRange(cluster.Network.TransferBytes, 60 * BigBytes, 150 * BigBytes);
     }
 
@@ -339,7 +343,7 @@ public sealed partial class TransferTests
         SimulatedNode behind = AFollower(cluster);
         SimulatedNode keeper = cluster.Nodes.Find(node => node != leader && node != behind)!;
 
-        // One node writes no checkpoint and therefore retains the log that the follower lacks.
+        // Stall one node's checkpoint loop, so that the node keeps the log entries that the lagging follower will need.
         keeper.Loops!.Hold("checkpoint", long.MaxValue);
         cluster.Crash(behind, CrashMode.ProcessDeath);
         Load(cluster, 14);
@@ -351,7 +355,8 @@ public sealed partial class TransferTests
         LogIndex before = LastIndex(behind);
         cluster.RunUntil(() => LastIndex(behind) > before, "the node that retained the log leads and sends it");
 
-        // The rest of the log and the notification that the checkpoint is installed arrive in the same iteration of the loop.
+        // Pause the lagging node's loops, so that it receives the rest of the log and learns that the fetched checkpoint is
+        // installed in the same loop iteration.
         Assert.True(LastIndex(behind) < installed);
         behind.Loops!.Hold("replica", cluster.Clock.MonotonicMicroseconds + 100_000);
         behind.Loops!.Hold("checkpoint", cluster.Clock.MonotonicMicroseconds + 50_000);

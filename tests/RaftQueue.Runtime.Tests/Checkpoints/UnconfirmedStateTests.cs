@@ -16,8 +16,8 @@ public sealed class UnconfirmedStateTests
     private const string Directory = "/data/shard-0";
 
     [Theory]
-    // In the first case, the third node is running again but cannot break the tie. It needs a checkpoint to catch up, and the two
-    // nodes that disagree do not serve theirs.
+    // Two nodes disagree about the state, and must resolve this by replaying the log. If `thirdIsBack` is true, the third node is
+    // running again but cannot break the tie: it needs a checkpoint to catch up, and the other two do not serve theirs.
     [InlineData(true)]
     [InlineData(false)]
     public void ReplayingTheLogResolvesTheDisagreement(bool thirdIsBack)
@@ -56,8 +56,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// The divergence is deterministic, because the same page differs again after the replay. An operator must intervene: the
-    /// nodes serve no requests but keep running.
+    /// Two nodes disagree about the state, roll back and replay the log, and then differ in the same page again. Another rollback
+    /// would not help, so they must keep running without serving requests until an operator intervenes.
     /// </summary>
     [Fact]
     public void ANodeThatDivergesAgainDoesNotRollBackAgain()
@@ -78,8 +78,9 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// A node whose state differs from another voter's must still be able to roll back after an external restart. It reports the
-    /// hashes of both of its checkpoints and relearns which one a majority agreed on.
+    /// A node whose state differs from another voter's must be able to roll back to an earlier checkpoint even if it crashes and
+    /// restarts first. After the restart, it reports the hashes of both of its checkpoints and learns again which one a majority
+    /// agreed on.
     /// </summary>
     [Fact]
     public void AnUnconfirmedNodeRollsBackAfterARestartToo()
@@ -183,8 +184,8 @@ public sealed class UnconfirmedStateTests
     }
 
     /// <summary>
-    /// The leader skipped the checkpoint on which its two followers disagree, so it keeps running. The followers must serve no
-    /// requests, including ones that are already waiting.
+    /// Two followers have different hashes for a checkpoint, so neither knows whether its state is correct. The leader skipped
+    /// that checkpoint and keeps running. The followers must serve no requests, including ones that are already waiting.
     /// </summary>
     [Fact]
     public void AnUnconfirmedFollowerServesNoRequestsUnderAConfirmedLeader()

@@ -50,7 +50,10 @@ public sealed class FullQueueTests
         Assert.Equal(Enumerable.Range(0, calls.Count).Select(i => $"{i}").Order(), done.Order());
     }
 
-    /// <summary>Only a few of the waiting enqueues compete for a free slot, regardless of how many are waiting.</summary>
+    /// <summary>
+    /// When a full queue gains capacity for one job, only a few of the waiting enqueues may compete for it, regardless of how
+    /// many are waiting.
+    /// </summary>
     [Fact]
     public void WaitingEnqueuesDoNotAllRetryTogether()
     {
@@ -113,7 +116,10 @@ public sealed class FullQueueTests
         Assert.Empty(FinishJobs(_cluster.Nodes[0], 10));
     }
 
-    /// <summary>A leader change does not end any wait, whether or not the old leader is still running.</summary>
+    /// <summary>
+    /// Enqueues that are waiting for capacity in a full queue must keep waiting after a leader change, whether or not the old
+    /// leader is still running.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -144,7 +150,10 @@ public sealed class FullQueueTests
         Assert.Equal(["x", "x"], FinishJobs(others[0], 10));
     }
 
-    /// <summary>An enqueue that does not wait can take the capacity that a waiting enqueue was about to get.</summary>
+    /// <summary>
+    /// An enqueue that does not wait can take the capacity that a waiting enqueue was about to get. The waiting enqueue must then
+    /// keep waiting instead of failing.
+    /// </summary>
     [Fact]
     public void ARequestKeepsWaitingIfItsCapacityIsTaken()
     {
@@ -186,8 +195,8 @@ public sealed class FullQueueTests
     {
         Assert.Equal(ResultCode.BatchTooLarge, Await(Enqueue(_cluster.Nodes[0], LongMs, ["0", "1", "2"])).Code);
         CommandOutcome first = Await(Enqueue(_cluster.Nodes[1], LongMs, ["0", "1"], key: 7));
-        // Let every node apply the first enqueue. Otherwise the repeated request would wait for capacity and get the replayed
-        // result only at the end of its wait.
+        // Let every node apply the first enqueue. Otherwise its retry would wait for capacity in the full queue, and would get
+        // the first enqueue's result only at the end of that wait.
         _cluster.RunFor(SoonMs);
         CommandOutcome again = Await(Enqueue(_cluster.Nodes[2], LongMs, ["0", "1"], key: 7));
         Assert.True(
@@ -211,7 +220,8 @@ public sealed class FullQueueTests
     }
 
     /// <summary>
-    /// A repeated request can wait concurrently with the original. One of them enqueues, and both get the same result.
+    /// An enqueue and its retry with the same idempotency key both wait for capacity in a full queue. Only one of them may
+    /// enqueue the job, and both must get the same result.
     /// </summary>
     [Fact]
     public void ARepeatedRequestGetsTheResultOfTheFirst()

@@ -58,8 +58,9 @@ public sealed class ManyQueuesTests
     }
 
     /// <summary>
-    /// The leader checks only a limited number of queues in each pass over the waiting requests, so it must reach the remaining
-    /// requests in later passes.
+    /// A waiting lease request must get a job as soon as the job is due within the request's <c>pullAheadMs</c>, even if many
+    /// other requests are ahead of it. The leader checks only a limited number of queues per pass, so it must reach that request
+    /// in a later pass.
     /// </summary>
     [Fact]
     public void TheLastOfManyWaitersGetsAJobThatEntersItsPullAheadWindow()

@@ -10,7 +10,7 @@ namespace RaftQueue.Runtime.Tests;
 
 /// <summary>
 /// Tests named limits (concurrency and rate limits that jobs of any queue can share) with real nodes and workers, in virtual
-/// time. Shard 0 counts the limit's permits.
+/// time. In these tests, shard 0 manages the limit's permits.
 /// </summary>
 public sealed class NamedLimitClusterTests : IDisposable
 {

@@ -98,7 +98,8 @@ public sealed class ReadyJobsTests
         cluster.AwaitSameState();
         for (int i = 0; i < 3; i++)
         {
-            // The leader expects the first request to take all ready jobs, but that request's byte limit allows only one.
+            // The leader expects the first request to take all ready jobs, but that request's byte limit allows only one. The
+            // second request must still get a job.
             Task<CommandOutcome> first = Lease(leader, ["work"], maxJobs: 20, waitMs: 0, maxBytes: 100);
             Task<CommandOutcome> second = Lease(leader, ["work"], maxJobs: 1, waitMs: 0);
             cluster.RunUntil(() => first.IsCompleted && second.IsCompleted, "both requests complete", SoonMs);
@@ -152,7 +153,8 @@ public sealed class ReadyJobsTests
     }
 
     /// <summary>
-    /// A stopping worker closes its connection and repeats its request while the job it waited for is being granted.
+    /// A worker closes its connection just as a job is being leased to its waiting request. When the worker repeats the request
+    /// with the same idempotency key, it must receive that job.
     /// </summary>
     [Fact]
     public void ARepeatedRequestGetsAGrantThatRacedWithTheCancellation()

@@ -13,7 +13,8 @@ public sealed class UndeliveredLeaseTests
     private const long LeaseMs = 10_000;
 
     /// <summary>
-    /// The worker waits at the leader. After a failure it repeats its request at the next node, as the .NET client does.
+    /// A worker's lease request is waiting at a leader whose disk stalls. When the request fails, the worker repeats it at the
+    /// next node, as the .NET client does, and must receive the job as its first attempt.
     /// </summary>
     [Theory]
     [InlineData(Loop.Apply, true)]
@@ -56,8 +57,8 @@ public sealed class UndeliveredLeaseTests
     }
 
     /// <summary>
-    /// A follower forwards the same lease request twice. The worker acks the job from the first copy, which frees the idempotency
-    /// key, before the second copy reaches the leader.
+    /// A follower forwards the same lease request twice. Before the second copy reaches the leader, the worker acks the job from
+    /// the first, which frees the idempotency key. The second copy must still not lease a job.
     /// </summary>
     [Theory]
     [InlineData(true)]

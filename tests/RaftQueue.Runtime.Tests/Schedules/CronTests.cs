@@ -55,7 +55,10 @@ public sealed class CronTests
             );
     }
 
-    /// <summary>In Havana, the hour after midnight is repeated when the clocks go back.</summary>
+    /// <summary>
+    /// An hour step of 24 or more must match both occurrences of the hour after midnight, which Havana repeats when the clocks go
+    /// back.
+    /// </summary>
     [Theory]
     [InlineData("30 */24 * * *")]
     [InlineData("30 */36 * * *")]

@@ -269,7 +269,8 @@ public sealed class EnqueueParsingTests
     }
 
     /// <summary>
-    /// A malformed id gets the same error as an expired job, because only an id that the server issued identifies a job.
+    /// A malformed dependency id gets the same "job not found" error as the id of a job that has been removed. Ids are opaque, so
+    /// any text that the server did not issue simply names no job.
     /// </summary>
     [Theory]
     [InlineData("")]

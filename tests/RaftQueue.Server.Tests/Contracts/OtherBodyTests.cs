@@ -102,8 +102,8 @@ public sealed class OtherBodyTests
     }
 
     /// <summary>
-    /// If the error's JSON pointer were not truncated, a huge field name would appear twice in the response, with each <c>/</c>
-    /// escaped as <c>~1</c>.
+    /// An error about a field with a huge name must have a truncated JSON pointer. Otherwise the name would appear twice in the
+    /// response, with each <c>/</c> escaped as <c>~1</c>.
     /// </summary>
     [Fact]
     public void AnErrorBelowALongNameHasAShortPointer()

@@ -63,7 +63,8 @@ public sealed class OpenConnectionsTests
         Assert.Equal([MaxConnections], Closed());
         Assert.False(_connections.MayBeginWork(extra));
 
-        // An idle regular connection is evicted so that a connection accepted beyond the limit can start work.
+        // A connection that was accepted beyond the connection limit may start work only after a connection within the limit has
+        // become idle and been evicted.
         _opened[7].Connection.End(_clock.MonotonicMicroseconds);
         Assert.False(_connections.MayBeginWork(extra));
         Wait();

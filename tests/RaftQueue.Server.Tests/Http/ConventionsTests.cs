@@ -217,8 +217,8 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// A web page can point its own host name at this node (DNS rebinding). Its scripts then send same-origin requests under that
-    /// name.
+    /// A web page can point its own host name at this node (DNS rebinding), so that its scripts send same-origin requests under
+    /// that name. A node without a token must therefore reject unknown host names.
     /// </summary>
     [Theory]
     [InlineData("127.0.0.1:8080", 200)]
@@ -472,7 +472,8 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// Client generators treat a request field that has a default as always present, and then require every caller to supply it.
+    /// The API description must not declare defaults for request fields. Client generators treat such a field as always present,
+    /// and then require every caller to supply it.
     /// </summary>
     [Fact]
     public async Task NoFieldIsDescribedWithADefault()

@@ -44,7 +44,10 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
         }
     }
 
-    /// <summary>A client that disconnects before the first event must be able to resume without missing events.</summary>
+    /// <summary>
+    /// The event stream must start by sending its current position, so that a client that disconnects before the first event can
+    /// resume without missing any.
+    /// </summary>
     [Fact]
     public async Task TheStreamStartsWithItsCurrentPosition()
     {

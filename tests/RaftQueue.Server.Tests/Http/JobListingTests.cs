@@ -187,7 +187,8 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// The queue has more jobs than one internal search of the shard returns, so paging to the end requires a second search.
+    /// The queue has more jobs than one internal search of the shard returns. Paging must continue with a second search and still
+    /// reach the last job.
     /// </summary>
     [Theory]
     [InlineData("oldest")]

@@ -69,7 +69,10 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal([pointer], reply.Pointers);
     }
 
-    /// <summary>If all jobs of a queue call the same provider, the limit can be set once in the queue's defaults.</summary>
+    /// <summary>
+    /// A limit that is named in a queue's defaults applies to every job of the queue. This is useful when all of them call the
+    /// same external API.
+    /// </summary>
     [Fact]
     public async Task AQueueSetsDefaultLimitsForItsJobs()
     {

@@ -164,7 +164,8 @@ internal sealed class StateBenchmark : IDisposable
     }
 
     /// <summary>
-    /// Leases the earliest jobs ahead of their due time and reschedules them across the month, 100 per log entry.
+    /// Leases the earliest jobs ahead of their due time and reschedules them to times spread over 30 days, 100 jobs per log
+    /// entry.
     /// </summary>
     private void Churn(int rounds)
     {

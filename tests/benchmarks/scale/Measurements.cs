@@ -12,7 +12,9 @@ internal sealed class Measurements(Cluster cluster, Verdict verdict, ScaleOption
 {
     private const long OverheadMiB = 300;
 
-    /// <summary>Prints each node's resident memory and checks that its peak never exceeded the budget plus 300 MiB.</summary>
+    /// <summary>
+    /// Prints each node's resident memory and checks that its peak never exceeded the configured memory budget plus 300 MiB.
+    /// </summary>
     public void Resident(string label)
     {
         foreach (ClusterNode node in cluster.Running)

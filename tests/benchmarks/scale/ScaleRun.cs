@@ -217,7 +217,7 @@ internal sealed class ScaleRun
         lost.Send(Signals.Kill);
         lost.WaitForExit();
         Directory.Delete(lost.DataDirectory, recursive: true);
-        // Send the load to the leader, which must remain fully available.
+        // Run a background load against the leader, which must remain fully available while the lost node is replaced.
         using Process other = _bench.StartOtherWork(Math.Min(MaxOtherSeconds, 2 * _options.Seconds), leader);
         long begin = Stopwatch.GetTimestamp();
         Cluster.Start(lost, RepairTimeout);

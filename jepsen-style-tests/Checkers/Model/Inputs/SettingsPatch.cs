@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// A PUT or PATCH of queue settings. A setting that is not given is omitted from the map; one that is given without a value is
-/// written as nil.
+/// The body of a PUT or PATCH of queue settings, encoded as a MessagePack map. An unspecified setting is omitted, and a setting
+/// that is explicitly null is written as nil.
 /// </summary>
 public sealed record SettingsPatch
 {

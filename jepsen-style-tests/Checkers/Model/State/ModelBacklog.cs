@@ -1,9 +1,14 @@
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>Counts how often more work was due than one entry may process, and which commands encountered the backlog.</summary>
+/// <summary>
+/// Counts how often more timers were due than one log entry may fire, and how many commands ran during such a backlog.
+/// </summary>
 public sealed class ModelBacklog
 {
-    /// <summary>The number of entries that left due work for the next entry.</summary>
+    /// <summary>
+    /// The number of log entries that could not process all the work that was due, such as timers, and left some for the next
+    /// entry.
+    /// </summary>
     public long Entries { get; set; }
 
     /// <summary>
@@ -19,7 +24,8 @@ public sealed class ModelBacklog
     public long Calls { get; set; }
 
     /// <summary>
-    /// The number of times that a unique key in use was looked up while more timers were due than the log entry could fire.
+    /// The number of enqueues that encountered a unique key already in use while the timers were behind, that is, while more were
+    /// due than one log entry may fire.
     /// </summary>
     public long Keys { get; set; }
 

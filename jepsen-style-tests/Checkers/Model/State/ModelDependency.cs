@@ -33,7 +33,10 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
     /// </summary>
     public SortedSet<(bool IsRemote, ulong Dependent, int Shard)> Links { get; } = [];
 
-    /// <summary>The last subscriber notified so far; null unless a notification round is in progress.</summary>
+    /// <summary>
+    /// While subscribers are being notified of a change in this dependency's status, the last one notified so far. Null at other
+    /// times.
+    /// </summary>
     public (bool IsRemote, ulong Dependent, int Shard)? LastNotified { get; set; }
 
     public long? HeldUntil { get; set; }

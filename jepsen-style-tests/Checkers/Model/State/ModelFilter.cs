@@ -38,7 +38,8 @@ public sealed record ModelFilter
     public bool MatchesSummary(ModelJob job) => MatchesSummary(job, job.State);
 
     /// <summary>
-    /// Returns whether the queue, state, creation time and retry conditions would match if the job were in this state.
+    /// Returns whether the job would satisfy the filter's conditions on queue, state, creation time and retrying if it were in
+    /// the given state.
     /// </summary>
     public bool MatchesSummary(ModelJob job, JobState state) =>
         (Queue is null || Queue == job.Queue.Name)

@@ -40,8 +40,8 @@ public sealed class ModelJob
     public bool HasGroupSlot { get; set; }
 
     /// <summary>
-    /// Whether the job's last lease was granted before its due time (with <c>pullAheadMs</c>) and took a group slot only for that
-    /// lease. If the lease is released without a delay, the slot is freed again.
+    /// Whether the job's last lease was granted before its due time (with <c>pullAheadMs</c>) and took one of its group's
+    /// concurrency slots only for that lease. If the lease is released without a delay, the slot is freed again.
     /// </summary>
     public bool BorrowsGroupSlot { get; set; }
 
@@ -51,7 +51,7 @@ public sealed class ModelJob
     /// </summary>
     public bool IsReleasedHead { get; set; }
 
-    /// <summary>The indexes at which a newer job with the same unique key replaced this job.</summary>
+    /// <summary>The log indexes at which a newer job with the same unique key replaced this job.</summary>
     public List<long> ReplacedAt { get; } = [];
 
     /// <summary>The job's position in its group's wait list, or 0 if it is not waiting.</summary>
@@ -75,7 +75,9 @@ public sealed class ModelJob
     /// </summary>
     internal ModelLimits LimitUsage { get; init; } = new();
 
-    /// <summary>The first limit that prevents the job from starting.</summary>
+    /// <summary>
+    /// The name of the first rate or concurrency limit that prevents this ready job from starting, or null if there is none.
+    /// </summary>
     private string? HeldBackBy => State == JobState.Ready ? LimitUsage.FirstFull(this) : null;
 
     /// <summary>The job's dependencies, in the order given.</summary>
@@ -111,7 +113,9 @@ public sealed class ModelJob
         }
     }
 
-    /// <summary>Whether any job depends on this one, including dependents that recorded the success of an earlier run.</summary>
+    /// <summary>
+    /// Whether any job depends on this one, including jobs whose dependency was already met before this job was retried.
+    /// </summary>
     public bool HasDependents => _everAsDependency.Exists(dependency => dependency.IsInUse);
 
     /// <summary>The sequence numbers of up to 100 jobs in the same shard that are still waiting for this job's outcome.</summary>
@@ -121,12 +125,14 @@ public sealed class ModelJob
             (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MaxShownDependents).Select(link => link.Dependent)
         );
 
-    /// <summary>The value of <see cref="Dependents"/> when the job last finished.</summary>
+    /// <summary>
+    /// The value of <see cref="Dependents"/> (the jobs that depend on this one) at the moment this job last finished.
+    /// </summary>
     public string DependentsAtEnd { get; set; } = "";
 
     /// <summary>
-    /// For a job with dependencies, a snapshot taken when it last finished, because their states can change later in the same
-    /// entry.
+    /// For a job with dependencies, a snapshot of the job taken when it last finished. It is needed because the dependencies'
+    /// states can change later in the same log entry.
     /// </summary>
     public JobDetails? SnapshotAtEnd { get; set; }
 
@@ -169,7 +175,9 @@ public sealed class ModelJob
     /// <summary>The key by which ready jobs whose leases were released are ordered among themselves.</summary>
     public (long RunAt, ulong Sequence) RequeueOrder => (RunAt, Sequence);
 
-    /// <summary>The recurring schedule that created the job. <c>ScheduledFor</c> is the occurrence.</summary>
+    /// <summary>
+    /// The name of the recurring schedule that created the job. <c>ScheduledFor</c> is the scheduled time of that run.
+    /// </summary>
     public string? Schedule { get; set; }
 
     public long? ScheduledFor { get; set; }
@@ -195,7 +203,10 @@ public sealed class ModelJob
     /// <summary>The dead letter queue that applied when the job last died, or the queue to which it was moved.</summary>
     public string? TargetQueue { get; set; }
 
-    /// <summary>The removal time of a dead job that is being moved to another shard: effectively never.</summary>
+    /// <summary>
+    /// A removal time so far in the future that it never arrives. It keeps a dead job stored while the job is being moved to
+    /// another shard.
+    /// </summary>
     public const long RetainUntilMoved = (1L << 48) - 1;
 
     /// <summary>
@@ -208,7 +219,7 @@ public sealed class ModelJob
 
     public long? FinishedAt { get; set; }
 
-    /// <summary>The index at which the job last finished.</summary>
+    /// <summary>The log index at which the job last finished.</summary>
     public long FinishedIn { get; set; }
 
     public bool Retrying { get; set; }
@@ -246,7 +257,7 @@ public sealed class ModelJob
     /// <summary>The job's timers in the model, by kind; <see cref="long.MaxValue"/> if a timer is not set.</summary>
     internal long[] Timers { get; } = [.. Enumerable.Repeat(long.MaxValue, JobModel.TimerKinds)];
 
-    /// <summary>The index of the job's last change.</summary>
+    /// <summary>The log index at which the job last changed.</summary>
     internal long TouchedAt { get; set; }
 
     /// <summary>

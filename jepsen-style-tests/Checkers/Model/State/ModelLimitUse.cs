@@ -39,7 +39,7 @@ public sealed class ModelLimitUse
     {
         if (starts && limit?.Rate is { } rate)
         {
-            // The rate's history is discarded after the limit has been unused for perMs.
+            // Forget earlier job starts if no job is running and none has started within the rate limit's interval (`PerMs`).
             if (Running == 0 && now - rate.PerMs > _lastStart)
                 (_starts, _owed) = (new ModelStarts(), 0);
             _owed = Owed(rate, now) + rate.PerMs;

@@ -52,12 +52,13 @@ public sealed class ModelLimits
             && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
     }
 
-    /// <summary>Returns whether the limit's rate will have no permit within the given time.</summary>
+    /// <summary>Returns whether the named rate limit will still allow no job to start after the given time has passed.</summary>
     public bool IsRateExhaustedFor(string name, long durationMs) =>
         For(name) is { } limit && !UseOf(name).HasStart(limit, Now + durationMs, reserved: 0);
 
     /// <summary>
-    /// Returns the first limit of the job or its queue that has no permit for the job, or null if each has one.
+    /// Returns the name of the first limit, among the job's and its queue's, that has no free permit for the job, or null if the
+    /// job may start. If <c>starts</c> is false, only concurrency is checked and rates are ignored.
     /// </summary>
     public string? FirstFull(ModelJob job, bool starts = true)
     {

@@ -45,7 +45,8 @@ public sealed class ModelOperation
     public List<ModelJob> Selected { get; } = [];
 
     /// <summary>
-    /// The processed jobs, each with the index of the entry that processed it, in the order that the store reported.
+    /// The jobs that this bulk operation has processed, each with the index of the log entry that processed it, in the order that
+    /// the real job store reported.
     /// </summary>
     public List<(ulong Sequence, long Index)> Processed { get; } = [];
 

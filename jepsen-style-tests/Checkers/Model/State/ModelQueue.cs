@@ -8,7 +8,9 @@ public sealed class ModelQueue
 
     public ModelSettings Settings { get; } = new();
 
-    /// <summary>The ready jobs in delivery order, with one list per priority. Released jobs come first.</summary>
+    /// <summary>
+    /// The ready jobs in delivery order, with one list per priority. Jobs whose lease a worker released come first in their list.
+    /// </summary>
     public LinkedList<ModelJob>[] Ready { get; } =
     [.. Enumerable.Range(0, JobLimits.MaxPriority + 1).Select(_ => new LinkedList<ModelJob>())];
 
@@ -28,7 +30,7 @@ public sealed class ModelQueue
     /// <summary>Earlier values of <c>groupConcurrency</c>, and when each was replaced (Unix ms).</summary>
     public List<(long Value, long UntilMs)> FormerGroupConcurrency { get; } = [];
 
-    /// <summary>The number of occupied slots in each group.</summary>
+    /// <summary>For each job group, the number of its jobs that count against the queue's <c>groupConcurrency</c>.</summary>
     public Dictionary<string, int> GroupSlots { get; } = [];
 
     /// <summary>
@@ -41,7 +43,8 @@ public sealed class ModelQueue
     public LinkedList<ModelJob> Dependent { get; } = new();
 
     /// <summary>
-    /// The counter from which a job gets its position in <see cref="Blocked"/> when it starts waiting for a group slot.
+    /// A counter that orders the jobs in <see cref="Blocked"/>. A job takes the next value when it starts waiting for one of its
+    /// group's concurrency slots.
     /// </summary>
     public long LastGroupWaitPosition { get; set; }
 
@@ -66,7 +69,10 @@ public sealed class ModelQueue
     /// <summary>The queue's id, assigned in creation order and never reused.</summary>
     public int Number { get; init; }
 
-    /// <summary>Whether the queue retains too many finished jobs and is removing them one at a time.</summary>
+    /// <summary>
+    /// Whether the queue has more finished jobs than its <c>keepFinished</c> setting allows, and is removing the excess one at a
+    /// time.
+    /// </summary>
     public bool IsTrimming { get; set; }
 
     /// <summary>

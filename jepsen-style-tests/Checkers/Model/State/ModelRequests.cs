@@ -12,7 +12,10 @@ public sealed class ModelRequests
 
     private readonly Dictionary<Incarnation, (ulong Highest, HashSet<ulong> Applied)> _origins = [];
 
-    /// <summary>Returns whether the number was marked and is still within the window.</summary>
+    /// <summary>
+    /// Returns whether the request with this number from <c>origin</c> was already applied. Only a window of the most recent
+    /// request numbers is remembered; for older ones, the result is false.
+    /// </summary>
     public bool IsMarked(Incarnation origin, ulong number) =>
         _origins.TryGetValue(origin, out (ulong Highest, HashSet<ulong> Applied) known)
         && known.Applied.Contains(number)

@@ -20,7 +20,7 @@ public static class ResultText
     {
         Require.Readable(CommandResultReader.TryRead(encoded, out CommandResultReader result));
         string head = Head(result.Code, result.Replayed, result.Index.Value);
-        // a manual run returns the same result as an enqueue
+        // Triggering a recurring schedule manually returns the same result format as enqueuing a single job.
         if (type == CommandType.RunSchedule)
             (type, single) = (CommandType.Enqueue, true);
         MessagePackReader body = result.Body;

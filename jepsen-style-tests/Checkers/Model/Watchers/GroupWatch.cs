@@ -52,7 +52,8 @@ public static class GroupWatch
                 .Select(other => other.Sequence),
         ];
 
-        // Lowering groupConcurrency does not take a slot away from a job that was already due.
+        // Use the highest groupConcurrency since the job became due, because lowering the setting does not affect a job that was
+        // already allowed to start.
         long limit = job
             .Queue.FormerGroupConcurrency.Where(former => former.UntilMs >= dueMs)
             .Select(former => former.Value)

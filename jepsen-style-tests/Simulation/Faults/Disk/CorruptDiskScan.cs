@@ -2,16 +2,18 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>Checks nodes with corrupt disks after all faults have healed.</summary>
+/// <summary>Checks that nodes whose disks were corrupted can recover after all faults have healed.</summary>
 /// <remarks>
-/// A start reads everything except checkpoint pages, so each node is also made to read its entire state. A corrupt page stops the
-/// node, which must then recover by itself with pages from its peers until everything is readable.
+/// A node reads everything except checkpoint pages at startup, so this check also makes each node read its entire state. A
+/// corrupt page stops the node, which must then recover by itself with pages from its peers until everything is readable.
 /// </remarks>
 internal sealed class CorruptDiskScan(int shards)
 {
     private readonly Dictionary<(SimulatedNode Node, int Shard), (int Life, Task<ReadOutcome>? Read)> _unread = [];
 
-    /// <summary>The number of nodes that had to be checked.</summary>
+    /// <summary>
+    /// The number of nodes that were registered to read their entire state, so that any corruption on their disks is detected.
+    /// </summary>
     public int Count { get; private set; }
 
     public void Add(SimulatedNode node)
@@ -22,8 +24,8 @@ internal sealed class CorruptDiskScan(int shards)
     }
 
     /// <summary>
-    /// Returns whether every registered node has read the entire state of all its shards. Starts the missing reads, and restarts
-    /// those that failed because the node stopped or was overloaded.
+    /// Returns whether every node with a corrupted disk that was added to this scan has read the entire state of all its shards.
+    /// Starts the missing reads, and restarts those that failed because the node stopped or was overloaded.
     /// </summary>
     public bool IsComplete()
     {

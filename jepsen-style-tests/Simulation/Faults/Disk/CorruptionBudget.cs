@@ -75,7 +75,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     }
 
     /// <summary>
-    /// Returns whether both the node's stored data and the state derived from it are free of possible corruption.
+    /// Returns whether no injected corruption can be affecting either the node's stored data or the state that it built from that
+    /// data.
     /// </summary>
     public bool IsIntact(SimulatedNode node) => !_impairments.ContainsKey(node.Id) && !cluster.CorruptedStates.Has(node.Id);
 
@@ -135,8 +136,8 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     public string? RefusesPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Refuses(victim) : null;
 
     /// <summary>
-    /// Call immediately before a power loss. If the node loses entries, it is not intact until it has all committed entries
-    /// again.
+    /// Must be called immediately before a node loses power. If the node will lose unsynced entries that it has acknowledged, it
+    /// counts as damaged until it has all committed entries again. This limits the faults that may be injected into other nodes.
     /// </summary>
     public void LosesPower(SimulatedNode victim)
     {

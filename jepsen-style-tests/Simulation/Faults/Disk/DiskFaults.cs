@@ -111,7 +111,8 @@ internal sealed class DiskFaults(FaultContext context)
 
     private string? Corrupt(FaultEvent fault, SimulatedNode node)
     {
-        // The schedule lists each corruption several times in a row, because attempts are often rejected. Inject it only once.
+        // The fault schedule lists each corruption several times in a row, because the simulator often rejects an attempt to
+        // inject it. Skip the remaining attempts once one has succeeded.
         bool isDone =
             _lastCorruption.TryGetValue(node.Id, out (FaultKind Kind, long At) last)
             && last.Kind == fault.Kind

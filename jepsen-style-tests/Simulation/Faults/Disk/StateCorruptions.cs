@@ -15,7 +15,7 @@ internal sealed class StateCorruptions
 
     private readonly HashSet<(NodeId Node, ShardId Shard)> _corrupted = [];
 
-    /// <summary>Whether a bit has flipped in this run.</summary>
+    /// <summary>Whether a bit flip has been injected into any node's in-memory state in this run.</summary>
     public bool Any { get; private set; }
 
     /// <summary>The number of nodes that stopped because a majority had a different state.</summary>
@@ -63,9 +63,9 @@ internal sealed class StateCorruptions
     }
 
     /// <summary>
-    /// Returns whether it is legitimate for the node to stop because its state differs from that of its peers. It is if the node
-    /// has the corrupt state, or if it stops to rebuild its state from the log, which correct nodes also do when no majority
-    /// agrees on a state.
+    /// Returns whether the node may legitimately stop because its state differs from that of its peers. It may if its state
+    /// contains the injected corruption, or if it stops to rebuild its state from the log, which correct nodes also do when no
+    /// majority agrees on a state.
     /// </summary>
     public bool MayStop(SimulatedNode node)
     {

@@ -4,8 +4,8 @@ using RaftQueue.Runtime;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// Tracks since when a leader's log writer has hung with entries that are not durable. It uses the simulated loops and disks, not
-/// the leader's own view.
+/// Tracks how long a leader's log writer has been hanging while the leader has entries that are not on disk yet. It inspects the
+/// simulated threads and disks instead of trusting what the leader reports.
 /// </summary>
 internal sealed class StuckLogs
 {

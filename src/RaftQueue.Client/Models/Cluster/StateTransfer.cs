@@ -12,7 +12,10 @@ public sealed record StateTransfer
     /// <summary>The id of the source node.</summary>
     public int? From { get; init; }
 
-    /// <summary>The log index of the state being fetched. It is 0 until the index is known, and for repairs.</summary>
+    /// <summary>
+    /// The log index of the state being fetched. It is 0 until the index is known, and when the transfer only repairs corrupt
+    /// pages.
+    /// </summary>
     public long Index { get; init; }
 
     public long PagesDone { get; init; }

@@ -21,7 +21,8 @@ public ref struct AwaitCommand
     public ShardId Shard { get; private set; }
 
     /// <summary>
-    /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
+    /// Writes the command without its envelope (the header that holds the idempotency key), which is added when the message is
+    /// sent to the other shard.
     /// </summary>
     public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies)
     {

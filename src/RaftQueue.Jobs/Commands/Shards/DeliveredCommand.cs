@@ -11,7 +11,10 @@ public ref struct DeliveredCommand
 {
     private const int FieldCount = 3;
 
-    /// <summary>With <see cref="Sequence"/>, identifies the message in the outbox.</summary>
+    /// <summary>
+    /// The slot (record number) of the delivered message in this shard's outbox. Together with <see cref="Sequence"/>, it
+    /// identifies the message.
+    /// </summary>
     public long Slot;
     public ulong Sequence;
 

@@ -16,11 +16,13 @@ public ref struct DependencyChangedCommand
     /// <summary>The subscription number that this shard chose in its <see cref="AwaitCommand"/>.</summary>
     public ulong Number;
 
-    /// <summary>The report's version, which is greater than that of every earlier report for this subscription.</summary>
+    /// <summary>
+    /// Orders the status reports about one dependency. Each report has a greater version than all earlier ones.
+    /// </summary>
     public ulong Version;
     public DependencyStatus Status;
 
-    /// <summary>Whether the job's last failure was a cancellation rather than a death.</summary>
+    /// <summary>Whether the dependency most recently failed by being cancelled, as opposed to becoming a dead job.</summary>
     public bool WasCancelled;
 
     /// <summary>The job's result as JSON text, or empty if it has none.</summary>

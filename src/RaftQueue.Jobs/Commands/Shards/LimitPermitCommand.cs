@@ -20,12 +20,15 @@ public ref struct LimitPermitCommand
     public ShardId From;
 
     /// <summary>
-    /// The number of permits that the home shard lends to the receiver, or 0 if the receiver's request must wait. Null in a
-    /// message to the home shard.
+    /// The number of permits that the limit's home shard (the shard that manages it) lends to the receiver, or 0 if the
+    /// receiver's request must wait. Null in a message to the home shard.
     /// </summary>
     public long? Lent;
 
-    /// <summary>The number of additional permits that the sender needs.</summary>
+    /// <summary>
+    /// The number of additional permits to start jobs that the sending shard asks to borrow from the shard that manages the
+    /// limit.
+    /// </summary>
     public long Requested;
 
     /// <summary>The number of borrowed permits that the sender has used to start jobs.</summary>
@@ -38,7 +41,8 @@ public ref struct LimitPermitCommand
     public long Released;
 
     /// <summary>
-    /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
+    /// Writes the command without the leading idempotency key (the envelope), which is added when the command is sent to the
+    /// other shard.
     /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {

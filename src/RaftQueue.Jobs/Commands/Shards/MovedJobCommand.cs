@@ -25,7 +25,10 @@ public ref struct MovedJobCommand
     /// </summary>
     public ReadOnlySpan<byte> PredecessorKey;
 
-    /// <summary>Writes the destination queue, the origin and the job, without the envelope and the predecessor key.</summary>
+    /// <summary>
+    /// Writes the destination queue, the reference to the original job, and the job itself. The command's two other fields, the
+    /// idempotency envelope and <c>PredecessorKey</c>, are not written.
+    /// </summary>
     public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> queue, in JobReference origin, in JobSpec job)
     {
         writer.WriteArrayHeader(ContentFieldCount);

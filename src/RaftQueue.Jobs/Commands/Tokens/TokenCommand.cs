@@ -16,14 +16,18 @@ public ref struct TokenCommand
     /// <summary>A reader positioned at the first item. Copy it before reading.</summary>
     public MessagePackReader Items;
 
-    /// <summary>Writes the start of the command. The caller must then write <paramref name="count"/> items.</summary>
+    /// <summary>
+    /// Writes the start of the command. The caller must then write <paramref name="count"/> items, one per lease token.
+    /// </summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int count)
     {
         envelope.WriteStart(writer, FieldCount);
         writer.WriteArrayHeader(count);
     }
 
-    /// <summary>Reads up to the first item. The caller must validate the items.</summary>
+    /// <summary>
+    /// Reads the start of the command, up to its list of per-lease items. The caller must read and validate the items.
+    /// </summary>
     public static bool TryReadStart(ReadOnlySpan<byte> body, out TokenCommand command)
     {
         command = default;

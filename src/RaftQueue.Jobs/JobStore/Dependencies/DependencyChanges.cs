@@ -4,8 +4,9 @@ using RaftQueue.Jobs.Structures;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Passes a change in the status of a dependency on to its dependents: they are unblocked, end with it, or are retried with it.
-/// A dependent that ends or is retried notifies its own dependents in turn, which makes both transitive.
+/// Passes a change in a dependency's status on to the jobs that depend on it. They are unblocked if it succeeds, die or are
+/// cancelled if it fails, and are retried if it is retried. A dependent that ends or is retried notifies its own dependents in
+/// turn.
 /// </summary>
 internal sealed class DependencyChanges(
     ShardState state,
@@ -45,9 +46,9 @@ internal sealed class DependencyChanges(
             return;
         }
 
-        // Retry a job that ended with its dependency if that dependency was retried. The dependency may already have succeeded
-        // before this job saw it as Pending. A retry that is rejected, because the unique key is taken or another dependency is
-        // lost, leaves the job unchanged.
+        // If this job ended because its dependency failed, and the dependency has been retried, retry this job too. The
+        // dependency may already have succeeded without this job seeing it as Pending. The job stays unchanged if its retry is
+        // rejected, because its unique key is taken or another dependency is lost.
         bool wasRetried =
             previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
         if (wasRetried && job.EndedByDependency)

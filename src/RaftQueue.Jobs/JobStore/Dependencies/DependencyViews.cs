@@ -12,7 +12,10 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
 
     private readonly Dependencies _dependencies = state.Dependencies;
 
-    /// <summary>Writes all dependencies as an array of <see cref="DependencyRow"/>s, with the results that fit.</summary>
+    /// <summary>
+    /// Writes all of a job's dependencies as an array of <see cref="DependencyRow"/>s. Each row includes the dependency's result,
+    /// unless that would exceed the limit on the total size of the results.
+    /// </summary>
     public void WriteAll(in MessagePackWriter writer, in JobRecord job, StoredDependencies stored, int maxResultBytes)
     {
         int bytesLeft = Math.Min(maxResultBytes, JobLimits.MaxDependencyResultBytes);

@@ -35,7 +35,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Returns the ids in a <see cref="DependencyList"/>, given the jobs that its command has created or found so far.
+    /// Returns the job ids in a <see cref="DependencyList"/>. A dependency on an earlier job of the same enqueue command is
+    /// looked up in <c>earlier</c>, the ids of the jobs that the command has processed so far.
     /// </summary>
     public List<JobId> Resolve(ReadOnlySpan<byte> dependsOn, List<JobId> earlier)
     {
@@ -120,9 +121,9 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         if (unmet is UnmetDependency.None or UnmetDependency.Pending)
             return null;
 
-        // The job is cancelled along with a cancelled dependency, even if that dependency was removed before the job was
-        // notified. The exception is a job that had already seen the cancellation and was retried: it dies when the dependency is
-        // removed.
+        // If the dependency was cancelled, the dependent job is cancelled too, even if the dependency was removed before the job
+        // was notified. However, if the job was already notified of the cancellation and then retried, removing the dependency
+        // makes the job dead instead.
         bool isCancelled = record.WasCancelled && (unmet == UnmetDependency.Failed || previous != UnmetDependency.Failed);
         return isCancelled ? JobState.Cancelled : JobState.Dead;
     }
@@ -158,7 +159,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Subscribes another shard to the status of jobs in this shard. A job whose outcome is no longer known is reported as lost.
+    /// Subscribes another shard to the status of jobs in this shard that its own jobs depend on. A job whose outcome is no longer
+    /// known is reported as <c>Lost</c>.
     /// </summary>
     public ResultCode ApplyAwait(ReadOnlySpan<byte> body)
     {
@@ -172,8 +174,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
             if (record.IsFinal)
-                // The outcome is final, so no subscription is needed. Retain the record until now only, so that a timer frees it
-                // if nothing else references it.
+                // The dependency's outcome is final, so the other shard needs no subscription. Let the record's retention end
+                // now, so that a timer frees the record if nothing else references it.
                 _dependencies.Hold(slot, _entry.Now);
             else
                 _dependencies.AddShard(slot, link);
@@ -251,7 +253,9 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         );
     }
 
-    /// <summary>Sends one message to each shard that has any of these dependencies.</summary>
+    /// <summary>
+    /// Subscribes to the outcomes of dependencies that belong to other shards, by sending one message to each of those shards.
+    /// </summary>
     private void Subscribe(List<Dependency> remote)
     {
         foreach (IGrouping<int, Dependency> shard in remote.GroupBy(one => one.Shard).OrderBy(group => group.Key))

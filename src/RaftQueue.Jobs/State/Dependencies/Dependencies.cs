@@ -5,19 +5,21 @@ using RaftQueue.Pages;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The <see cref="DependencyRecord"/>s of a shard and the <see cref="DependencyLink"/>s to their dependents. A change of status
-/// sets a timer that notifies one dependent at a time, so that a large fan-out is spread over several log entries. Links remain
-/// until the status is final, even if the dependent has ended, because it may be retried.
+/// Tracks which jobs depend on which: a <see cref="DependencyRecord"/> holds the status of a job that others depend on, and a
+/// <see cref="DependencyLink"/> connects it to each dependent. A change of status sets a timer that notifies one dependent at a
+/// time, so that a large fan-out is spread over several log entries. Links remain until the status is final, even if the
+/// dependent has ended, because it may be retried.
 /// </summary>
 internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     /// <summary>
-    /// A flag in a timer's value which indicates that the timer ends a <see cref="Hold"/> instead of notifying dependents. No
-    /// slot is large enough to have this bit set.
+    /// A flag in a timer's value. If set, the timer ends the temporary retention of a job's outcome (see <see cref="Hold"/>)
+    /// instead of notifying the job's dependents. The rest of the value is a record's slot number, which never has this bit set.
     /// </summary>
     private const long HoldBit = 1L << 47;
 
-    // Entries: (job sequence or record number, which of the two it is, record slot)
+    // Finds dependency records. Each entry is (lookup key, kind of key, record slot), where the key is either a job's sequence
+    // number or the record's own number.
     private readonly OrderedTree _index = new(pages, PageNumber.Root, header);
     private readonly OrderedTree _links = new(pages, PageNumber.Root, header + OrderedTree.HeaderSize);
     private readonly RecordSlab _records = new(
@@ -35,8 +37,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     public DependencyRecord this[long slot] => _records.Read<DependencyRecord>(slot);
 
     /// <summary>
-    /// Returns the tree key for a job sequence, which is its lower 48 bits. Two sequences that are 2^48 apart are never in use at
-    /// the same time.
+    /// Returns the tree key for a job: the lower 48 bits of its sequence number. Keys do not collide, because two sequence
+    /// numbers that are 2^48 apart are never in use at the same time.
     /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
 
@@ -44,7 +46,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);
 
     /// <summary>
-    /// Finds the record to which new dependents of a job in this shard are linked. The job itself may have been removed.
+    /// Finds the dependency record that tracks the status of a job in this shard, and to which any new dependents of that job are
+    /// linked. The record may outlive the job.
     /// </summary>
     public bool TryFindCurrent(ulong sequence, out long slot) => TryFind(sequence, DependencyIndexing.Current, out slot);
 
@@ -100,8 +103,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Applies a status report from the shard that owns a dependency. The report is ignored if the record is gone, already has a
-    /// final status or has received a newer report.
+    /// Applies a status update for a dependency from the shard that stores that job. The update is ignored if this shard no
+    /// longer tracks the dependency, or already has its final status or a newer update.
     /// </summary>
     public void Report(
         ulong number,
@@ -150,7 +153,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Retains the record until <paramref name="untilMs"/>, because a job that depends on it is about to be enqueued.
+    /// Retains a dependency record, which stores a job's outcome, until <paramref name="untilMs"/>, because another job that
+    /// depends on that outcome is about to be enqueued.
     /// </summary>
     public void Hold(long slot, long untilMs)
     {
@@ -184,8 +188,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Handles a due dependency timer and gets the next subscriber to notify of a status change. Returns false, and removes the
-    /// timer, if all subscribers have been notified or the timer only ends the temporary retention of a job's outcome.
+    /// Handles a due timer of a dependency record, and gets the next dependent job or shard to notify that the dependency's
+    /// status has changed. Returns false, and removes the timer, if all have been notified or if the timer only marks the end of
+    /// the record's temporary retention.
     /// </summary>
     public bool TryTakeNext(in TreeEntry timer, out long slot, out DependencyLink link)
     {

@@ -4,15 +4,20 @@ namespace RaftQueue.Jobs.State;
 internal enum DependencyIndexing : byte
 {
     /// <summary>
-    /// Indexed by the record's own number, because the job belongs to another shard or did not exist when the record was created.
+    /// Indexed by the record's own number instead of the job's sequence number, because the job that is depended on belongs to
+    /// another shard or did not exist when the record was created.
     /// </summary>
     ByNumber = 0,
 
     /// <summary>
-    /// Indexed by the job's sequence number. The record tracks the job's current status, and new dependents share it.
+    /// The dependency record is indexed by the sequence number of the job that others depend on. It tracks that job's current
+    /// status, and new dependent jobs share the record.
     /// </summary>
     Current = 1,
 
-    /// <summary>By the job's sequence. The job was retried after it had succeeded, so new dependents get a new record.</summary>
+    /// <summary>
+    /// Indexed by the job's sequence number, but used only by existing dependents. The job was retried after it had succeeded, so
+    /// new dependents get a new record.
+    /// </summary>
     Superseded = 2,
 }

@@ -11,18 +11,20 @@ namespace RaftQueue.Jobs.State;
 internal readonly record struct DependencyLink(TreeEntry Entry)
 {
     /// <summary>
-    /// Marks a subscription by another shard. As a high bit, it sorts those after the subscriptions of this shard's jobs.
+    /// The bit that marks a link whose dependent is another shard rather than a job of this shard. It is a high bit, so that such
+    /// links sort after the local ones.
     /// </summary>
     private const long RemoteBit = 1L << 55;
 
     public bool IsRemote => (Entry.Sequence & RemoteBit) != 0;
 
     /// <summary>
-    /// The sequence number of the dependent job or, if another shard subscribed, the number of that shard's dependency record.
+    /// The sequence number of the dependent job. If the link instead represents another shard's subscription to the dependency's
+    /// status, this is the number of the dependency record in that shard.
     /// </summary>
     public ulong Dependent => (ulong)(Entry.Sequence & ~RemoteBit) >> 1;
 
-    /// <summary>The dependent has <c>onDependencyFailure: run</c>.</summary>
+    /// <summary>Whether the dependent job runs even if this dependency fails (<c>onDependencyFailure: run</c>).</summary>
     public bool RunsAfterFailure => (Entry.Sequence & 1) != 0;
 
     public long DependentSlot => Entry.Value;

@@ -18,7 +18,10 @@ internal struct DependencyRecord
     private ushort _jobShard;
     public BlobRef Result;
 
-    /// <summary>For a job of another shard, the version of the newest report. Messages between shards can be reordered.</summary>
+    /// <summary>
+    /// For a dependency in another shard, the version of the newest status report received. It identifies outdated reports,
+    /// because messages between shards can be reordered.
+    /// </summary>
     public ulong Version;
 
     /// <summary>
@@ -55,7 +58,7 @@ internal struct DependencyRecord
         set => (_notifiedSequence, _notifiedValue) = (value.Sequence, value.Value);
     }
 
-    /// <summary>The job's last failure was a cancellation, not a death.</summary>
+    /// <summary>Whether the job last failed by being cancelled rather than by becoming dead.</summary>
     public bool WasCancelled
     {
         readonly get => _wasCancelled != 0;

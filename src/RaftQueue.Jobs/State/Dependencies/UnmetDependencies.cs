@@ -14,7 +14,10 @@ internal sealed class UnmetDependencies(OrderedTree tree)
 {
     private const int ReasonShift = 52;
 
-    /// <summary>Returns the most severe reason why the job cannot run, and the oldest record with that reason.</summary>
+    /// <summary>
+    /// Returns the most severe reason why the job's dependencies keep it from running, and sets <c>record</c> to the oldest
+    /// dependency record with that reason.
+    /// </summary>
     public UnmetDependency Worst(ulong dependent, out long record)
     {
         long key = Dependencies.Key(dependent);

@@ -21,7 +21,7 @@ internal enum JobFlags : ushort
     /// </summary>
     Expires = 1 << 6,
 
-    /// <summary>The job was scheduled by a failed attempt and is in the retry tree.</summary>
+    /// <summary>The job is waiting for its next attempt after a failure, and is in its queue's tree of pending retries.</summary>
     Retrying = 1 << 7,
 
     /// <summary>The job has been leased since it was enqueued, rescheduled or explicitly retried.</summary>
@@ -32,20 +32,23 @@ internal enum JobFlags : ushort
     /// </summary>
     Ghost = 1 << 9,
 
-    /// <summary>The job is ready after a release, and is among the queue's <see cref="ReturnedJobs"/>.</summary>
+    /// <summary>
+    /// The job is ready again because a worker released its lease, and is stored in the queue's <see cref="ReturnedJobs"/>.
+    /// </summary>
     Returned = 1 << 10,
 
     /// <summary>The job has a group, which is stored in its <see cref="RareFields"/>.</summary>
     Grouped = 1 << 12,
 
-    /// <summary>The job holds a slot of its group (see <see cref="Groups"/>).</summary>
+    /// <summary>The job occupies one of the concurrency slots of its ordered group (see <see cref="Groups"/>).</summary>
     HasGroupSlot = 1 << 13,
 
     /// <summary>The job was created by a recurring schedule, whose name is stored in its <see cref="RareFields"/>.</summary>
     FromSchedule = 1 << 14,
 
     /// <summary>
-    /// The job has a unique key that it no longer holds, or never held. The key index lists it as a former holder.
+    /// The job was enqueued with a unique key but does not hold it, because it has released the key or never acquired it. The
+    /// index of unique keys lists the job as a former holder.
     /// </summary>
     HadKey = 1 << 15,
 }

@@ -28,8 +28,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     // Location updates that have not been flushed yet. Each entry's Time is the slot, and its Value is the location.
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
-    // A direct-mapped cache of recent lookups, indexed by the slot's low bits. A job is looked up several times before it waits
-    // again.
+    // A direct-mapped cache of recent lookups, indexed by the slot's low bits. It helps because a job is typically looked up
+    // several times in quick succession.
     private CacheEntry[] _cache = new CacheEntry[MinCacheSize];
 
     public long Count => _slots.Count;
@@ -144,7 +144,10 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
 
     private ref CacheEntry CacheEntryFor(long slot) => ref _cache[(int)slot & (_cache.Length - 1)];
 
-    /// <summary>Flushes the buffered updates for the next page of the table.</summary>
+    /// <summary>
+    /// Writes the buffered location updates for one page of the slot-to-location table. Successive calls take the pages in
+    /// round-robin order.
+    /// </summary>
     private void FlushNextPage()
     {
         var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxSequence, TreeEntry.MaxValue);

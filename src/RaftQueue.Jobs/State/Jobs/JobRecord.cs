@@ -5,7 +5,8 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// The page layout (little endian) of the fixed-size part of a job. Callers load a copy, modify it and save it. At most one copy
-/// of a job may be in use, and a copy must not be kept across a step that may relink the job as another job's neighbor.
+/// of a job may be in use. Do not keep a copy while adding other jobs to a linked list or removing them, because that can change
+/// this job's stored links.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct JobRecord
@@ -96,8 +97,8 @@ internal struct JobRecord
     }
 
     /// <summary>
-    /// The value of <see cref="Time"/> for a dead job whose dead letter has not reached another shard yet. It keeps the job from
-    /// expiring until then.
+    /// The value of <see cref="Time"/> for a dead job whose copy has not yet been delivered to a dead letter queue in another
+    /// shard. It keeps the job from expiring until the copy is delivered.
     /// </summary>
     public const long UntilDelivered = Timers.Never;
 

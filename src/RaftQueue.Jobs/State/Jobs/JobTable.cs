@@ -49,7 +49,10 @@ internal sealed class JobTable : IDisposable
 
     public BlobStore Blobs { get; }
 
-    /// <summary>The shared editor for run data. It holds the run data that was loaded last.</summary>
+    /// <summary>
+    /// A reusable object for reading and changing a job's attempt history, progress and result. It holds the data of whichever
+    /// job was loaded into it last.
+    /// </summary>
     public RunData Run { get; }
 
     public long Count => _locations.Count;
@@ -57,7 +60,10 @@ internal sealed class JobTable : IDisposable
     /// <summary>The number of record reads and writes so far. Safe to read from any thread.</summary>
     public long RecordAccesses => Volatile.Read(ref _recordAccesses);
 
-    /// <summary>Allocates a slot with an empty record in the given district (see <see cref="DueTimeClustering"/>).</summary>
+    /// <summary>
+    /// Allocates a slot with an empty job record. <c>district</c> selects the group of pages in which the record is stored (see
+    /// <see cref="DueTimeClustering"/>).
+    /// </summary>
     public long Allocate(int district) => _locations.Allocate(Blobs.Write(EmptyRecord, district));
 
     /// <summary>
@@ -84,8 +90,9 @@ internal sealed class JobTable : IDisposable
     }
 
     /// <summary>
-    /// Moves a job and its blobs to the pages of a district (see <see cref="DueTimeClustering"/>), unless it is already there.
-    /// The caller must save the job. For <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
+    /// Moves a job and its variable-length data to a district, a set of pages shared by jobs with similar due times (see
+    /// <see cref="DueTimeClustering"/>), unless it is already there. The caller must save the job. For
+    /// <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
     /// </summary>
     public void Move(long slot, ref JobRecord job, int district, bool isLarge)
     {
@@ -99,7 +106,10 @@ internal sealed class JobTable : IDisposable
         job.Run = Blobs.Move(job.Run, district);
     }
 
-    /// <summary>Returns the district that holds a job and its blobs (see <see cref="DueTimeClustering"/>).</summary>
+    /// <summary>
+    /// Returns the district in which a job and its variable-length data are stored. A district is a set of pages shared by jobs
+    /// with similar due times; see <see cref="DueTimeClustering"/>.
+    /// </summary>
     public int DistrictOf(long slot) => Blobs.DistrictOf(LocationOf(slot));
 
     public void FreeBlob(BlobRef blob)
@@ -126,7 +136,7 @@ internal sealed class JobTable : IDisposable
         return true;
     }
 
-    /// <summary>No slot above this holds a record.</summary>
+    /// <summary>The upper bound of the storage slots in use: no higher slot holds a job record.</summary>
     public long HighWater => _locations.HighWater;
 
     /// <summary>

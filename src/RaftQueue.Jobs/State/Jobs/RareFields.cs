@@ -15,7 +15,7 @@ internal ref struct RareFields
     public long? KeepDeadMs;
     public RetryPolicy? Retry;
 
-    /// <summary>When the unique key's window ends, Unix ms.</summary>
+    /// <summary>The end of the time window during which the job holds its unique key, in Unix milliseconds.</summary>
     public long? WindowEndMs;
     public ReadOnlySpan<byte> Content;
     public ReadOnlySpan<byte> ContentType;

@@ -8,7 +8,9 @@ internal struct RunAttempt
     public uint Number;
     public long StartedAt;
 
-    /// <summary>Meaningless while <see cref="Outcome"/> is <see cref="AttemptOutcome.Running"/>.</summary>
+    /// <summary>
+    /// When the attempt ended. Meaningless while <see cref="Outcome"/> is <see cref="AttemptOutcome.Running"/>.
+    /// </summary>
     public long EndedAt;
     public AttemptOutcome Outcome;
     public ByteRange Worker;

@@ -34,7 +34,9 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The finish time in Unix milliseconds, or 0 if the job has not finished.</summary>
     public long FinishedAt { get; set; }
 
-    /// <summary>The slot of the current lease's idempotency key, or 0 if there is none.</summary>
+    /// <summary>
+    /// The slot of the record that stores the idempotency key of the request that took the current lease, or 0 if there is none.
+    /// </summary>
     public long LeaseKey { get; private set; }
 
     public int AttemptCount { get; private set; }
@@ -99,7 +101,10 @@ internal sealed class RunData(BlobStore blobs)
             _bytes = new byte[InitialBytes];
     }
 
-    /// <summary>Starts a new attempt. <paramref name="leaseKey"/> is the slot of the lease's idempotency key, or 0.</summary>
+    /// <summary>
+    /// Starts a new attempt. <paramref name="leaseKey"/> is the slot of the record that stores the lease request's idempotency
+    /// key, or 0 if there is none.
+    /// </summary>
     public void Begin(uint number, ReadOnlySpan<byte> worker, long now, long leaseKey)
     {
         if (AttemptCount == _attempts.Length)
@@ -144,7 +149,10 @@ internal sealed class RunData(BlobStore blobs)
         FinishedAt = 0;
     }
 
-    /// <summary>Clears everything but the attempt history, because the job restarts as a new job.</summary>
+    /// <summary>
+    /// Clears the start and finish times, progress and result, so that the job can run again from the beginning. The attempt
+    /// history is kept.
+    /// </summary>
     public void Restart()
     {
         StartedAt = 0;
@@ -242,7 +250,9 @@ internal sealed class RunData(BlobStore blobs)
         return bytes[..offset];
     }
 
-    /// <summary>Encodes an end time relative to its start. The value 0 means that there is no end yet.</summary>
+    /// <summary>
+    /// Encodes an end time as the duration since <c>start</c> plus one, so that 0 can mean that there is no end time yet.
+    /// </summary>
     private static ulong EncodeEnd(long start, long end)
     {
         if (end == 0)

@@ -24,15 +24,18 @@ internal struct LimitUse
     public long Debt;
     public long DebtAt;
 
-    /// <summary>The <see cref="StartHistory"/> of the limit's jobs. It exists only if a rate was set.</summary>
+    /// <summary>
+    /// The <see cref="StartHistory"/> that records when jobs under this limit recently started, to enforce the limit's rate. It
+    /// exists only if a rate was set.
+    /// </summary>
     public BlobRef Starts;
 
     /// <summary>On the limit's home shard, the number of permits that are lent to other shards.</summary>
     public long Lent;
 
     /// <summary>
-    /// On the limit's home shard, the number of lent permits whose use has not been reported yet. They count against the rate,
-    /// because each may still start a job.
+    /// On the shard that manages the limit, the number of permits lent to other shards whose use has not been reported yet. They
+    /// count against the rate, because each may still start a job.
     /// </summary>
     public long Unreported;
 
@@ -44,12 +47,15 @@ internal struct LimitUse
     public long BorrowedAt;
 
     /// <summary>
-    /// On a borrowing shard, the number of borrowed permits that no job has used. It never exceeds <see cref="Borrowed"/> minus
-    /// <see cref="Running"/>.
+    /// On a shard that borrows permits from the shard that manages the limit, the number of borrowed permits that no job has
+    /// used. It never exceeds <see cref="Borrowed"/> minus <see cref="Running"/>.
     /// </summary>
     public long Spare;
 
-    /// <summary>On a borrowing shard, the number of permits used since the last report to the limit's home shard.</summary>
+    /// <summary>
+    /// On a shard that borrows permits for a cluster-wide limit, the number used to start jobs since the last report to the shard
+    /// that manages the limit.
+    /// </summary>
     public long Started;
 
     /// <summary>
@@ -59,8 +65,8 @@ internal struct LimitUse
     public long Wanted;
 
     /// <summary>
-    /// On a borrowing shard, the number of permits requested and not yet received. <see cref="RequestedAt"/> is the time of the
-    /// request or of its last response.
+    /// On a shard that borrows permits from the shard that manages the limit, the number of permits requested and not yet
+    /// received. <see cref="RequestedAt"/> is the time of the request or of its last response.
     /// </summary>
     public long Requested;
     public long RequestedAt;
@@ -68,7 +74,7 @@ internal struct LimitUse
     /// <summary>The queue or shard that was offered permits last, for round-robin fairness.</summary>
     public long LastOffered;
 
-    /// <summary>When the limit's timer fires; 0 for none.</summary>
+    /// <summary>The time at which a timer next rechecks this limit, in Unix ms, or 0 if no timer is set.</summary>
     public long TimerAt;
 
     public PermitClaim Claim;
@@ -80,8 +86,8 @@ internal struct LimitUse
     public bool AwaitsResponse;
 
     /// <summary>
-    /// On a borrowing shard, whether a lease request found no permits. Permits that arrive too late for that request are then
-    /// kept longer, for the worker's next request.
+    /// On a shard that borrows this limit's permits from another shard, whether a lease request found none available. Permits
+    /// that arrive too late for that request are then kept longer, for the worker's next request.
     /// </summary>
     public bool AwaitsWorker;
 }

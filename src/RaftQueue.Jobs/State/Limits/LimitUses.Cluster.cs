@@ -20,14 +20,14 @@ internal sealed partial class LimitUses
     private const long FirstShard = 1L << 40;
 
     /// <summary>
-    /// How long a shard keeps unused borrowed permits. It is also the maximum time that a lease request waits for the home shard
-    /// to respond.
+    /// How long a shard keeps unused permits of a cluster-wide limit, which it borrowed from the shard that manages the limit
+    /// (the home shard). It is also the maximum time that a lease request waits for the home shard to respond.
     /// </summary>
     private const long UnusedMs = 1_000;
 
     /// <summary>
-    /// The maximum time for which a shard keeps borrowed permits that arrived too late for a lease request, so that the worker's
-    /// next request can use them.
+    /// How long a shard keeps permits of a cluster-wide limit that it borrowed from another shard for a lease request, if they
+    /// arrived after the request had ended. The worker's next request can then use them.
     /// </summary>
     private const long NextPollMs = 5 * UnusedMs;
 
@@ -46,13 +46,16 @@ internal sealed partial class LimitUses
     /// </summary>
     private const long PrefetchMs = 100;
 
-    /// <summary>Returns whether the limit is cluster-wide and its home is another shard.</summary>
+    /// <summary>
+    /// Returns whether the limit is cluster-wide and is managed by another shard (its home), from which this shard must borrow
+    /// permits.
+    /// </summary>
     public bool HasRemoteHome(ReadOnlySpan<byte> name) =>
         state.Limits.For(name) is { IsClusterWide: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
 
     /// <summary>
-    /// Requests permits from the home shard because a worker could start this many jobs. Does nothing unless the limit's home is
-    /// another shard.
+    /// Requests permits from the shard that manages a cluster-wide limit, because a worker could start <c>permits</c> jobs. Does
+    /// nothing unless another shard manages the limit.
     /// </summary>
     public void Request(ReadOnlySpan<byte> name, long permits, long now)
     {
@@ -78,7 +81,8 @@ internal sealed partial class LimitUses
         && now < use.RequestedAt + UnusedMs;
 
     /// <summary>
-    /// Applies a message from another shard: either a loan of permits, or a borrower's usage report and request.
+    /// Applies another shard's message about a cluster-wide limit. Either the shard that owns the limit lends permits to this
+    /// shard, or a shard that borrows from this one reports its usage and may request more permits.
     /// </summary>
     public void Receive(scoped in LimitPermitCommand message, long now)
     {
@@ -132,13 +136,14 @@ internal sealed partial class LimitUses
             return;
         }
 
-        // A new request always gets an immediate response, because a lease request with waitMs 0 may be waiting for it.
+        // Respond immediately to another shard's new request for permits, even if none are free, because a lease request with
+        // waitMs 0 may be waiting for the response.
         Lend(slot, report.Name, request, Holds(limit) ? 0 : Math.Max(0, FreePermits(report.Name, now)), now);
     }
 
     /// <summary>
-    /// Lends up to <paramref name="free"/> permits to another shard and queues the rest of its request. The request must not be
-    /// queued already.
+    /// Lends up to <paramref name="free"/> permits of a cluster-wide limit to the shard that requested them. If it requested
+    /// more, the remainder is queued. The request must not be queued already.
     /// </summary>
     private void Lend(long slot, ReadOnlySpan<byte> name, in TreeEntry request, long free, long now)
     {
@@ -156,8 +161,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Sends the limit's home shard one message with the permits that this shard has used, is returning and is requesting. Sends
-    /// nothing if there are none.
+    /// Sends one message to the shard that manages a cluster-wide limit, with the numbers of permits that this shard has used, is
+    /// returning and is requesting. Sends nothing if all are zero.
     /// </summary>
     private void ReportToHome(ref LimitUse use, ReadOnlySpan<byte> name, bool holdsJobs, long now)
     {
@@ -190,8 +195,9 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Returns how long this shard keeps unused borrowed permits before returning them. The result is a multiple of
-    /// <see cref="UnusedMs"/>, the interval at which the timer checks them.
+    /// Returns how long this shard keeps unused permits that it borrowed for a cluster-wide limit, before returning them to the
+    /// shard that manages the limit. The result is a multiple of <see cref="UnusedMs"/>, the interval at which a timer checks for
+    /// unused permits.
     /// </summary>
     private long KeepSparesMs(in LimitUse use, ReadOnlySpan<byte> name)
     {
@@ -201,8 +207,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Records that a worker has requested jobs since the unused borrowed permits arrived. Permits that it leaves unused are then
-    /// returned after <c>UnusedMs</c>, instead of being kept longer for that worker.
+    /// Records that a worker has requested jobs since this shard borrowed permits of a cluster-wide limit from another shard. The
+    /// permits no longer need to be kept for that worker, so any that remain unused are returned after <c>UnusedMs</c>.
     /// </summary>
     private static void NoteWorker(ref LimitUse use, long now)
     {
@@ -211,8 +217,8 @@ internal sealed partial class LimitUses
     }
 
     /// <summary>
-    /// Returns whether the job in <c>claim</c> needs several cluster-wide limits, and the name of this limit sorts first among
-    /// them.
+    /// Returns whether the job in <c>claim</c>, which is waiting for permits, needs several cluster-wide limits and <c>name</c>
+    /// sorts first among them. Jobs acquire such limits in name order to prevent deadlock.
     /// </summary>
     private bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
     {

@@ -12,9 +12,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     private readonly RecordSlab _slab = new(state.Pages, PageNumber.Root, header, Unsafe.SizeOf<LimitUse>());
 
-    // The index has three kinds of entries: (limit, 0, slot) for the limit's record; (limit, queue page, 1 for the whole queue or
-    // 0 for some of its wait lists) for a queue in which it holds jobs back; and (limit, another shard, the number of permits
-    // that shard has requested).
+    // The index has three kinds of entries. (limit, 0, slot) locates the limit's usage record. (limit, queue page, flag) marks a
+    // queue whose jobs are waiting for the limit; the flag is 1 if the whole queue waits and 0 if only some of its wait lists do.
+    // (limit, shard, count) records how many permits another shard has requested.
     private readonly OrderedTree _index = new(state.Pages, PageNumber.Root, header + RecordSlab.HeaderSize);
 
     /// <summary>Returns how many more jobs may start now; zero or less means none.</summary>
@@ -28,13 +28,16 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return Math.Min(FreeSlots(use, allowed, name), FreeStarts(use, allowed, name, now));
     }
 
-    /// <summary>Like <see cref="FreePermits"/>, for the concurrency alone.</summary>
+    /// <summary>
+    /// Returns how many more jobs the named limit's concurrency allows to start. Unlike <see cref="FreePermits"/>, it ignores the
+    /// rate.
+    /// </summary>
     public long FreeSlots(ReadOnlySpan<byte> name, long now, ulong sequence) =>
         state.Limits.For(name) is { } allowed ? FreeSlots(Read(name, now, sequence), allowed, name) : long.MaxValue;
 
     /// <summary>
-    /// Returns whether the API should report the limit as holding jobs back. Having no borrowed permits does not count if this
-    /// shard has not requested any yet.
+    /// Returns whether the API should report the limit as holding jobs back. If another shard manages the limit, having no
+    /// permits from that shard does not count until this shard has requested some.
     /// </summary>
     public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
@@ -47,9 +50,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Returns whether the rate limit will have no free permit within <paramref name="durationMs"/>. Only the home shard of a
-    /// cluster-wide limit knows all job starts. Another shard therefore also returns true if the rate's interval exceeds that
-    /// duration and its request for permits has been pending for that long.
+    /// Returns whether the rate limit will have no free permit within <paramref name="durationMs"/>. For a cluster-wide limit,
+    /// only the shard that manages the limit knows all job starts. Any other shard therefore also returns true if the rate's
+    /// interval exceeds that duration and the shard's request for permits has been pending for that long.
     /// </summary>
     public bool IsRateExhaustedFor(ReadOnlySpan<byte> name, long durationMs, long now)
     {
@@ -63,9 +66,12 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// <summary>Returns the number of leased jobs of this shard that need the limit.</summary>
     public long Running(long limit) => TryFind(limit, out long slot) ? _slab.Read<LimitUse>(slot).Running : 0;
 
-    /// <summary>Acquires a permit for a job that starts.</summary>
+    /// <summary>Acquires a permit of a named limit for a job that starts.</summary>
     /// <param name="now">The current time in Unix milliseconds.</param>
-    /// <param name="backlog">The number of ready jobs that may follow.</param>
+    /// <param name="backlog">
+    /// The number of ready jobs that may start next. If another shard owns the limit, this bounds how many permits are requested
+    /// in advance.
+    /// </param>
     public void Start(ReadOnlySpan<byte> name, long now, long backlog)
     {
         if (state.Limits.For(name) is { Rate: { } rate } allowed)
@@ -82,7 +88,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         AddRunning(name, 1, now);
     }
 
-    /// <summary>Changes the number of leased jobs that hold a permit, without counting a start.</summary>
+    /// <summary>
+    /// Adjusts the number of leased jobs that count against a named limit's concurrency, without counting a job start against its
+    /// rate.
+    /// </summary>
     public void AddRunning(ReadOnlySpan<byte> name, long jobs, long now)
     {
         if (jobs == 0)
@@ -116,7 +125,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             SetTimerOrFree(limit, slot, now);
     }
 
-    /// <summary>Undoes <see cref="Hold"/>.</summary>
+    /// <summary>Stops the queue from waiting for a free permit of the limit, undoing <see cref="Hold"/>.</summary>
     public void RemoveHold(long limit, PageNumber queue, long now, bool isWholeQueue = false)
     {
         _index.Remove(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
@@ -125,8 +134,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Returns the claim on this limit, which entitles a job that needs several limits to reserve a permit. Returns the default
-    /// value if there is no claim or it has expired.
+    /// Returns the claim on this limit. A claim lets a job that needs permits from several limits reserve one from this limit, so
+    /// that the job is not starved. Returns the default value if there is no claim or it has expired.
     /// </summary>
     public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now, sequence: 0).Claim;
 
@@ -164,8 +173,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Handles the limit's timer: reports to the home shard if necessary, and offers a free permit to the next waiting queue or
-    /// shard. Sets the timer again if there is more to do.
+    /// Handles the timer of a named limit. For a cluster-wide limit, reports usage to the shard that owns the limit if necessary.
+    /// Then offers a free permit to the next waiting queue or shard, and sets the timer again if there is more to do.
     /// </summary>
     public Offer OnTimer(in TreeEntry timer, long now)
     {
@@ -274,7 +283,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         _slab.Free(slot);
     }
 
-    /// <summary>Sets the timer for the next time-based change, or frees the record if it no longer affects any job.</summary>
+    /// <summary>
+    /// Sets the limit's timer for the next time at which its usage must be checked, or frees its usage record if that no longer
+    /// affects any job.
+    /// </summary>
     private void SetTimerOrFree(long limit, long slot, long now)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
@@ -302,7 +314,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>
-    /// Sets the timer for when the rate has this many permits, unless it already has them or waiting alone cannot provide them.
+    /// Sets the limit's timer for when its rate limit will allow <c>permits</c> jobs to start. Does nothing if it already allows
+    /// them, or if the passage of time alone cannot make it allow them.
     /// </summary>
     private void AwaitPermits(long limit, long slot, RateLimit rate, long permits, long now)
     {
@@ -315,7 +328,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         ScheduleCheck(limit, slot, Math.Max(now + 1, Math.Max(inBucket, inSpan)));
     }
 
-    /// <summary>Sets the timer, unless there is an earlier one.</summary>
+    /// <summary>Sets the limit's timer to fire at <c>at</c>, unless it is already set to fire by then.</summary>
     private void ScheduleCheck(long limit, long slot, long at)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
@@ -356,8 +369,8 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (use.Starts.IsNone)
             use.Starts = blobs.Write(NoStarts);
         using RecordHandle history = blobs.Pin(use.Starts, PageIntent.Write);
-        // A cluster-wide limit already loses throughput to one round trip between shards per interval. Its start history
-        // therefore uses twice as many buckets, so that less is lost to rounding start times.
+        // A cluster-wide rate limit already loses some throughput in every interval to a round trip between shards. Its histogram
+        // of job start times therefore uses twice as many buckets, which reduces the additional loss from rounding those times.
         int groups = allowed.IsClusterWide ? 2 * StartHistory.BucketsPerSpan : StartHistory.BucketsPerSpan;
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }
@@ -376,10 +389,10 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return MemoryMarshal.AsRef<StartHistory>(history.Bytes).FewerFrom(starts, spanMs);
     }
 
-    /// <summary>The jobs that may be able to start after a limit's timer has fired.</summary>
+    /// <summary>Identifies the jobs that may be able to start now that a rate or concurrency limit has been rechecked.</summary>
     /// <param name="Limit">The limit's number.</param>
     /// <param name="ReservedFor">The slot of the job for which a permit is reserved, or 0.</param>
     /// <param name="Queue">The queue that is offered a free permit, or the default value.</param>
-    /// <param name="IsWholeQueue">Whether the limit held the whole queue rather than some of its wait lists.</param>
+    /// <param name="IsWholeQueue">Whether the limit held back the whole queue rather than only some of its jobs.</param>
     public readonly record struct Offer(long Limit, long ReservedFor, PageNumber Queue = default, bool IsWholeQueue = false);
 }

@@ -25,7 +25,8 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     public bool TryNext(ulong sequence, out Entry entry) => TryNext(new TreeEntry(0, (long)(sequence + 1) << 1, 0), out entry);
 
     /// <summary>
-    /// Adds an entry for a job that does not have one yet. For <paramref name="isLarge"/>, see <see cref="LsmTree.Insert"/>.
+    /// Adds an entry for a job that does not have one yet. <paramref name="isLarge"/> indicates that the shard's state is large
+    /// enough for merging the tree's recent insertions to pay off; see <see cref="LsmTree.Insert"/>.
     /// </summary>
     public void Add(in Entry entry, bool isLarge) => _tree.Insert(KeyOf(entry), isLarge);
 
@@ -41,6 +42,8 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
         return isFound;
     }
 
-    /// <summary>A job, and whether the operation is to process it.</summary>
+    /// <summary>
+    /// A job that a bulk operation's scan has recorded. <c>IsSelected</c> indicates whether the operation must process the job.
+    /// </summary>
     public readonly record struct Entry(ulong Sequence, long Slot, bool IsSelected);
 }

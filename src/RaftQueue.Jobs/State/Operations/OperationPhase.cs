@@ -1,9 +1,11 @@
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The progress of an operation. The numbers are stored in pages.</summary>
+/// <summary>The progress of a purge, redrive or bulk change. The numeric values are persisted, so they must not change.</summary>
 internal enum OperationPhase : byte
 {
-    /// <summary>Collects the matching jobs in its <see cref="JobSelection"/>.</summary>
+    /// <summary>
+    /// The bulk operation is finding the jobs that match its filter and collecting them in its <see cref="JobSelection"/>.
+    /// </summary>
     Scanning = 0,
 
     /// <summary>Changes the selected jobs in enqueue order.</summary>

@@ -43,22 +43,31 @@ internal struct OperationRecord
     /// </summary>
     public BlobRef Arguments;
 
-    /// <summary>The page that holds the header of the <see cref="JobSelection"/>. Freed when the operation ends.</summary>
+    /// <summary>
+    /// The page that holds the header of the <see cref="JobSelection"/>, the set of jobs that the operation has yet to process.
+    /// Freed when the operation ends.
+    /// </summary>
     public uint SelectionPage;
 
-    /// <summary>The directory slot of the queue that is being scanned; 0 before the first.</summary>
+    /// <summary>
+    /// The queue that the operation is scanning, identified by its slot in the shard's queue table. It is 0 before the scan
+    /// reaches the first queue.
+    /// </summary>
     public UInt48 ScannedQueue;
 
     /// <summary>The tree or list of <see cref="ScannedQueue"/> that is being scanned.</summary>
     public OperationStage Stage;
 
     /// <summary>
-    /// Whether the scan of the current list or tree has started, so that <see cref="AfterSequence"/> and <see cref="Cursor"/> are
-    /// valid.
+    /// Whether the bulk operation has started to scan its current list or tree of jobs, so that <see cref="AfterSequence"/> and
+    /// <see cref="Cursor"/> are valid.
     /// </summary>
     public bool HasPosition;
 
-    /// <summary>When scanning a tree, the time of the last job examined.</summary>
+    /// <summary>
+    /// When the bulk operation scans a time-ordered tree of jobs, the time key of the last job examined. The scan resumes after
+    /// that job.
+    /// </summary>
     public UInt48 AfterTime;
     public ulong AfterSequence;
 
@@ -66,12 +75,15 @@ internal struct OperationRecord
     public UInt48 Cursor;
 
     /// <summary>
-    /// How many jobs in the operation's queues have been added or changed state since the scan last ran. Each may have landed
-    /// ahead of the scan and added to its work.
+    /// The number of jobs in the bulk operation's queues that were added or changed state since the operation last scanned for
+    /// matching jobs. Each may now be in a part that has not been scanned yet, which adds to the remaining work.
     /// </summary>
     public int Arrivals;
 
-    /// <summary>When scanning a tree, the position just after the last job examined.</summary>
+    /// <summary>
+    /// The position after which the operation resumes its scan, just past the last job that it examined. Used only for jobs that
+    /// are stored in a sorted tree rather than a list.
+    /// </summary>
     public readonly TreeEntry Position => new(AfterTime, (long)AfterSequence, TreeEntry.MaxValue);
 
     /// <summary>

@@ -13,13 +13,16 @@ internal enum OperationStage : byte
     /// <summary>Ready jobs that were released by a worker.</summary>
     Returned = 3,
 
-    /// <summary>Jobs that are waiting for a slot in their group.</summary>
+    /// <summary>Jobs that are waiting because their group is at its concurrency limit.</summary>
     Blocked = 4,
 
-    /// <summary>Ready jobs that have named limits.</summary>
+    /// <summary>Ready jobs that are subject to named limits (shared rate or concurrency limits).</summary>
     Limited = 5,
 
-    /// <summary>The remaining ready jobs of priority 0. The stages for higher priorities follow.</summary>
+    /// <summary>
+    /// The operation scans the ready jobs of priority 0 that earlier stages did not cover. The values that follow are the same
+    /// stage for each higher priority.
+    /// </summary>
     Ready = 6,
     Dead = Ready + QueueState.Priorities,
     Finished,
@@ -28,6 +31,8 @@ internal enum OperationStage : byte
 
 internal static class OperationStages
 {
-    /// <summary>Returns whether the stage's jobs are stored in a tree rather than a list.</summary>
+    /// <summary>
+    /// Returns whether the jobs that a bulk operation scans in this stage are stored in a tree rather than a list.
+    /// </summary>
     public static bool IsInTree(this OperationStage stage) => stage is >= OperationStage.Scheduled and <= OperationStage.Limited;
 }

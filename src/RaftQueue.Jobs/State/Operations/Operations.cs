@@ -17,7 +17,8 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class Operations
 {
-    // The offsets of the first running operation's slot and of the last operation number, which follow the slab's header.
+    // The offsets of two header fields, which follow the `RecordSlab` header: the slot of the first running operation, and the
+    // most recently assigned operation number.
     private const int FirstField = RecordSlab.HeaderSize;
     private const int NumberField = FirstField + sizeof(long);
 
@@ -59,7 +60,8 @@ internal sealed class Operations
     public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;
 
     /// <summary>
-    /// Skips operation numbers after a restore, because the original cluster may have issued them since the backup.
+    /// Advances the counter that numbers bulk operations. Called after a restore, because the original cluster may have issued
+    /// the skipped numbers since the backup.
     /// </summary>
     public void SkipNumbers(ulong count)
     {
@@ -67,7 +69,10 @@ internal sealed class Operations
         _dirty = true;
     }
 
-    /// <summary>Accepts an operation. For <paramref name="arguments"/> see <see cref="OperationRecord.Arguments"/>.</summary>
+    /// <summary>
+    /// Registers a new purge, redrive or bulk change as running, and returns its id. <paramref name="arguments"/> holds its
+    /// target queue and job filter; see <see cref="OperationRecord.Arguments"/>.
+    /// </summary>
     public OperationId Add(OperationRecord record, ReadOnlySpan<byte> arguments)
     {
         record.Number = ++_number;
@@ -101,7 +106,7 @@ internal sealed class Operations
         return false;
     }
 
-    /// <summary>Returns the next operation to work on in round-robin order, and moves it to the back.</summary>
+    /// <summary>Returns the next bulk operation to work on, and moves it to the back of the round-robin order.</summary>
     public RunningOperation NextTurn()
     {
         RunningOperation next = _running[0];
@@ -157,7 +162,10 @@ internal sealed class Operations
         return filter.Matches(job) && (!filter.NeedsContent || _state.Jobs.MatchesDetails(filter, job));
     }
 
-    /// <summary>The oldest purge or cancel that applies to the job and has not processed it yet; null if there is none.</summary>
+    /// <summary>
+    /// Returns the oldest running purge or bulk cancel that has selected the job but not processed it yet, or null if there is
+    /// none.
+    /// </summary>
     public RunningOperation? ClaimOn(long slot, in JobRecord job)
     {
         BeforeChange(slot, job);
@@ -173,7 +181,10 @@ internal sealed class Operations
         return oldest;
     }
 
-    /// <summary>Removes a selected job from the operation, whose scan will not select it again.</summary>
+    /// <summary>
+    /// Removes a job from the set that a bulk operation has selected for processing. The operation's scan will not select the job
+    /// again.
+    /// </summary>
     public void Deselect(RunningOperation operation, long slot, ulong sequence)
     {
         var entry = new JobSelection.Entry(sequence, slot, IsSelected: true);
@@ -199,8 +210,8 @@ internal sealed class Operations
     }
 
     /// <summary>
-    /// Marks the operation as done. A cancel remains among the running operations for as long as an earlier retry or redrive
-    /// needs its filter (see <see cref="IsOverruled"/>).
+    /// Marks the operation as done. A finished bulk cancel stays in the list of running operations while an earlier bulk retry or
+    /// redrive still checks jobs against the cancel's filter (see <see cref="IsOverruled"/>).
     /// </summary>
     public void End(RunningOperation operation)
     {
@@ -209,7 +220,7 @@ internal sealed class Operations
             Retire(done);
     }
 
-    /// <summary>Removes a finished operation and its timer.</summary>
+    /// <summary>Removes the record of a finished purge, redrive or bulk change, and its timer.</summary>
     public void Remove(long slot)
     {
         OperationRecord operation = _slab.Read<OperationRecord>(slot);

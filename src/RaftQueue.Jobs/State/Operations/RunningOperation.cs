@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>The in-memory copy of a running operation. <see cref="Operations.Flush"/> writes it back after every entry.</summary>
+/// <summary>
+/// The in-memory copy of a running purge, redrive or bulk change. <see cref="Operations.Flush"/> writes it back to the state
+/// pages after every log entry.
+/// </summary>
 internal sealed class RunningOperation
 {
     private readonly byte[] _filter;
@@ -35,7 +38,9 @@ internal sealed class RunningOperation
 
     public JobSelection Selection { get; }
 
-    /// <summary>The caller's filter, narrowed to the states that the action applies to. Decoded on every call.</summary>
+    /// <summary>
+    /// Decodes the bulk operation's job filter, narrowed to the job states that its action applies to. The result is not cached.
+    /// </summary>
     public JobFilter ReadFilter()
     {
         Invariant.That(JobFilter.TryRead(_filter, out JobFilter filter), "the filter of an accepted operation can be decoded");

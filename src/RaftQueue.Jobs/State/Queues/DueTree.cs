@@ -13,10 +13,12 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
 
     public void Load() => tree.TryFirst(out _head);
 
-    /// <summary>The underlying tree. Callers must not modify it, because that would bypass the head's timer.</summary>
+    /// <summary>
+    /// The underlying tree. Callers must not modify it, because the timer for the earliest job would not be updated.
+    /// </summary>
     public LsmTree Entries => tree;
 
-    /// <summary>Returns whether a job is due but has not become ready yet.</summary>
+    /// <summary>Returns whether any scheduled job has reached its due time but has not been made ready yet.</summary>
     public bool HasDue(long now) => _head.Sequence != 0 && _head.Time <= now;
 
     /// <summary>

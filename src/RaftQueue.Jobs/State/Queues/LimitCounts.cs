@@ -4,7 +4,10 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
-/// <summary>How many ready and how many leased jobs of one queue name each limit in their own <c>limits</c>.</summary>
+/// <summary>
+/// For each named rate or concurrency limit, counts the ready jobs and the leased jobs of one queue that list it in their own
+/// <c>limits</c> field.
+/// </summary>
 internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerOffset)
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
@@ -53,7 +56,7 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
         _values.Remove(EntryOf(limit, Field.NameBlob, blob));
     }
 
-    /// <summary>The limits of ready jobs, the one with the most jobs first.</summary>
+    /// <summary>Returns each named limit with the number of ready jobs that need it, highest count first.</summary>
     public IEnumerable<(byte[] Name, long Jobs)> ByReadyJobs(BlobStore blobs)
     {
         for (TreeEntry last = default; _ranking.TryNext(last, out TreeEntry next); last = next)

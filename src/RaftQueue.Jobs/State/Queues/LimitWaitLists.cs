@@ -5,11 +5,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The ready jobs of one queue that have named limits. Jobs with the same set of limits share a wait list, of which only the head
-/// can be leased next. A wait list is either open or held by an exhausted limit, so a lease request never scans jobs that cannot
-/// start, however many there are.
+/// The ready jobs of one queue that have named rate or concurrency limits. Jobs with the same set of limits share a wait list, of
+/// which only the head can be leased next. A list is skipped while one of its limits has no free permit, so a lease request never
+/// scans jobs that cannot start.
 /// </summary>
-/// <remarks>Wait lists and limits are identified by a 48-bit hash. If two collide, their jobs wait as if they were one.</remarks>
+/// <remarks>
+/// Wait lists and limits are identified by a 48-bit hash. If two hashes collide, the affected jobs are treated as having the same
+/// list or limit.
+/// </remarks>
 internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int headerOffset)
 {
     public const int HeaderSize = NumbersField + NumbersSize;
@@ -26,22 +29,23 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     // Every job, as (wait list id, delivery order, job slot).
     private readonly OrderedTree _waitLists = new(pages, queue, headerOffset);
 
-    // The first job of each wait list that lease requests may try, as (0, delivery order, job slot).
+    // The first job of each wait list that is not waiting for an exhausted limit, as (0, delivery order, job slot). Lease
+    // requests try only these lists.
     private readonly OrderedTree _open = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
     // The first job of each wait list that is waiting for an exhausted limit, as (limit, delivery order, job slot).
     private readonly OrderedTree _held = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
 
-    // Three lists in one tree, as (list, delivery order, job slot): all jobs, the first job of each wait list, and those first
-    // jobs that need several limits.
+    // Three lists in one tree, as (list, delivery order, job slot). They hold all jobs in the wait lists, the first job of each
+    // wait list, and the subset of those first jobs that need permits from several limits.
     private readonly OrderedTree _ordered = new(pages, queue, headerOffset + (3 * OrderedTree.HeaderSize));
     private readonly PageHeader _numbers = new(pages, queue, headerOffset + NumbersField, NumbersSize);
 
     public LimitCounts Counts { get; } = new(pages, queue, headerOffset + CountsField);
 
     /// <summary>
-    /// The number of the exhausted limit in the queue's <c>defaults.limits</c> that holds back all of its jobs, or 0 if there is
-    /// none.
+    /// The numeric id of the exhausted rate or concurrency limit that keeps all of the queue's jobs from starting, or 0 if there
+    /// is none. It is one of the limits in the queue's <c>defaults.limits</c>.
     /// </summary>
     public long QueueHeldBy
     {
@@ -70,8 +74,9 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     }
 
     /// <summary>
-    /// Whether a later job that needs fewer permits has overtaken the job in <see cref="Nominee"/>, so that permits are now
-    /// reserved for that job. The flag stays set even if the reservations expire.
+    /// Whether a later job that needs fewer permits has started ahead of the <see cref="Nominee"/>, the queue's first job that
+    /// needs permits from several limits. Permits are then reserved for the nominee so that it does not starve. The flag stays
+    /// set even if the reservations expire.
     /// </summary>
     public bool IsOvertaken
     {
@@ -95,7 +100,9 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
         _ordered.Remove(job with { Time = AllJobs });
     }
 
-    /// <summary>Records that the job has become the head of its wait list.</summary>
+    /// <summary>
+    /// Records that the job is now the first in its wait list, the list of ready jobs that need the same limits.
+    /// </summary>
     public void AddHead(in TreeEntry job, bool hasSeveralLimits)
     {
         _ordered.Insert(job with { Time = AllHeads });
@@ -109,7 +116,9 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
         _ordered.Remove(job with { Time = HeadsWithSeveralLimits });
     }
 
-    /// <summary>Returns the slots of the wait lists' heads, in delivery order.</summary>
+    /// <summary>
+    /// Returns the slot of the first job in each list of ready jobs that are subject to limits, in delivery order.
+    /// </summary>
     public IEnumerable<long> Heads(bool withSeveralLimits)
     {
         var last = new TreeEntry(withSeveralLimits ? HeadsWithSeveralLimits : AllHeads, 0, 0);
@@ -117,7 +126,10 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
             yield return next.Value;
     }
 
-    /// <summary>Finds the first job, across all wait lists, whose sort key is at least <paramref name="order"/>.</summary>
+    /// <summary>
+    /// Finds the first job whose sort key (its position in delivery order) is at least <paramref name="order"/>, among all of the
+    /// queue's ready jobs that have named limits.
+    /// </summary>
     public bool TryFirstFrom(long order, out TreeEntry job) =>
         _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Time == AllJobs;
 
@@ -138,8 +150,8 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
         _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Time == waitList;
 
     /// <summary>
-    /// Finds the job that follows <c>after</c>, ordered by wait list and then by delivery order. It works even if <c>after</c>
-    /// has since been removed.
+    /// Finds the job that follows <c>after</c> among the jobs that wait for rate or concurrency limits. Jobs are ordered by the
+    /// wait list that they are in, and then by delivery order. It works even if <c>after</c> has since been removed.
     /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waitLists.TryNext(after, out next);
 
@@ -147,12 +159,15 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
 
     public void Hold(long limit, in TreeEntry first) => _held.Insert(first with { Time = limit });
 
-    /// <summary>Removes a wait list from the set that lease requests try. Returns false if it was not in that set.</summary>
+    /// <summary>
+    /// Removes a wait list (ready jobs that need the same limits) from the lists that lease requests take jobs from. Returns
+    /// false if it was not among them.
+    /// </summary>
     public bool Close(in TreeEntry first) => _open.Remove(first with { Time = 0 });
 
     /// <summary>
-    /// Removes a wait list from the set that is waiting for this limit to have a free permit. Returns false if it was not in that
-    /// set.
+    /// Unregisters a wait list (ready jobs that need the same limits) as waiting for a permit from this limit. Returns false if
+    /// the list was not waiting for it.
     /// </summary>
     public bool RemoveHold(long limit, in TreeEntry first) => _held.Remove(first with { Time = limit });
 

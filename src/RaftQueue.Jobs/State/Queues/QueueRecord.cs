@@ -28,7 +28,10 @@ internal struct QueueRecord
     /// <summary>The encoded settings map, or none if nothing is set.</summary>
     public BlobRef Settings;
 
-    /// <summary>The number of unique keys that are held by jobs that have already been removed.</summary>
+    /// <summary>
+    /// The number of unique keys that are still reserved although their jobs have been removed, because the keys' deduplication
+    /// windows have not ended.
+    /// </summary>
     public long HeldKeys;
 
     /// <summary>Whether a timer is set to evict the jobs that exceed <c>keepFinished</c>.</summary>
@@ -43,7 +46,10 @@ internal struct QueueRecord
     public long Debt;
     public long DebtAt;
 
-    /// <summary>The time of the timer for the next rate permit, or 0 while a permit is available.</summary>
+    /// <summary>
+    /// The time at which the queue's rate limit next allows a job to start, for which a timer is set. It is 0 while the rate
+    /// limit allows a start now.
+    /// </summary>
     public long PermitAt;
 
     /// <summary>
@@ -53,8 +59,8 @@ internal struct QueueRecord
     public long LastTurn;
 
     /// <summary>
-    /// Whether a timer is admitting blocked jobs after the group concurrency was raised. <c>AdmittedThrough</c> is the number of
-    /// the last group that it has completed.
+    /// Whether a timer is unblocking waiting jobs, group by group, after the queue's group concurrency was raised.
+    /// <c>AdmittedThrough</c> is the number of the last group that the timer has processed.
     /// </summary>
     public bool IsAdmitting;
     public long AdmittedThrough;

@@ -77,8 +77,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     public bool Dirty { get; set; }
 
     /// <summary>
-    /// The <c>ApplyOutput</c> to whose wakeup list this queue was last added, and that output's <c>Generation</c> at the time. It
-    /// keeps the queue from being added twice before the output is cleared.
+    /// Records when this queue was last added to a list of queues whose waiting requests must be checked: the <c>ApplyOutput</c>
+    /// that holds the list, and that output's <c>Generation</c> at the time. This keeps the queue from being added twice before
+    /// the output is cleared.
     /// </summary>
     public (ApplyOutput? Output, ulong Generation) WokenIn { get; set; }
 
@@ -104,8 +105,8 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     public long Retrying => Retries.Entries.Count;
 
     /// <summary>
-    /// The number of ready jobs that a lease request may be able to get. Jobs with named limits are excluded if exhausted limits
-    /// hold back all of them.
+    /// The number of ready jobs that a lease request may be able to get. Jobs that have named rate or concurrency limits are left
+    /// out of the count only if every one of them is waiting for an exhausted limit.
     /// </summary>
     public long Deliverable => Count(JobState.Ready) - (Record.ReadyLimited > 0 && !Limited.AnyOpen ? Record.ReadyLimited : 0);
 
@@ -116,7 +117,10 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
 
     private bool HasJobs => ((ReadOnlySpan<long>)Record.Counts).ContainsAnyExcept(0L);
 
-    /// <summary>Finds the first job after a position in the tree that <paramref name="stage"/> identifies.</summary>
+    /// <summary>
+    /// Finds the first job after <paramref name="after"/> in one of the queue's ordered trees of jobs. <paramref name="stage"/>
+    /// selects the tree, such as that of scheduled jobs or of retries.
+    /// </summary>
     public bool TryNext(OperationStage stage, in TreeEntry after, out TreeEntry next) =>
         stage switch
         {
@@ -128,7 +132,8 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         };
 
     /// <summary>
-    /// Returns the job list that <paramref name="stage"/> identifies. The stage must not be one that is stored in a tree.
+    /// Returns the queue's linked list of jobs (dead, finished, leased, blocked or ready) that <paramref name="stage"/>
+    /// identifies. The stage must not be one whose jobs are stored in a tree instead.
     /// </summary>
     public ref JobList ListOf(OperationStage stage)
     {

@@ -86,7 +86,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return At(page);
     }
 
-    /// <summary>The next slot of the directory that holds a queue; 0 if there is none.</summary>
+    /// <summary>
+    /// Returns the next occupied slot after <c>after</c> in the table that lists all queues, or 0 if there is none.
+    /// </summary>
     public long NextDirectorySlot(long after) => directory.NextAllocated(after);
 
     /// <summary>Creates an empty queue under an unused name.</summary>
@@ -138,7 +140,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         }
     }
 
-    /// <summary>Removes the changed queues that satisfy <paramref name="isRemovable"/>.</summary>
+    /// <summary>Removes the queues that have changed since the last flush and satisfy <paramref name="isRemovable"/>.</summary>
     public void RemoveWhere(Predicate<QueueState> isRemovable)
     {
         for (int i = _dirty.Count - 1; i >= 0; i--)

@@ -10,7 +10,8 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int headerOffset)
 {
-    // A key's time holds the inverted priority (0 for the highest), then the due time. Its 44 bits last until the year 2527.
+    // The time field of a tree key holds the inverted priority (0 for the highest), followed by the due time. The due time takes
+    // 44 bits, which last until the year 2527.
     private const int DueBits = 44;
     private const long LatestDue = (1L << DueBits) - 1;
 
@@ -32,7 +33,7 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
         Count--;
     }
 
-    /// <summary>Returns the slot of the first job of this priority, or 0 if there is none.</summary>
+    /// <summary>Returns the slot of the first job of this priority, in order of due time, or 0 if there is none.</summary>
     public long First(int priority)
     {
         if (Count == 0)

@@ -20,10 +20,13 @@ internal struct StartHistory
     /// </summary>
     public const int BucketsPerSpan = 16;
 
-    /// <summary>The interval from which the bucket length is derived if the queue has no rate limit.</summary>
+    /// <summary>
+    /// Job starts are counted in time buckets whose length is a fraction of the rate limit's interval. This interval is used
+    /// instead if the queue has no rate limit.
+    /// </summary>
     private const long DefaultSpanMs = 16_000;
 
-    /// <summary>The buckets, oldest first.</summary>
+    /// <summary>The number of job starts in each time interval, oldest first.</summary>
     private BucketList _buckets;
     private int _count;
 
@@ -55,8 +58,8 @@ internal struct StartHistory
     }
 
     /// <summary>
-    /// Returns the time from which fewer than <paramref name="starts"/> jobs will have started in the last
-    /// <paramref name="spanMs"/>, assuming that no more jobs start.
+    /// Returns the earliest time at which the last <paramref name="spanMs"/> milliseconds contain fewer than
+    /// <paramref name="starts"/> job starts, assuming that no more jobs start.
     /// </summary>
     public readonly long FewerFrom(long starts, long spanMs)
     {
@@ -67,8 +70,9 @@ internal struct StartHistory
     }
 
     /// <summary>
-    /// Merges the two adjacent buckets whose distance is smallest relative to their age. Within the interval, only buckets at
-    /// most one bucket length apart are eligible. Such a pair always exists.
+    /// Frees a bucket (a count of job starts up to a point in time) by merging the two adjacent buckets whose time difference is
+    /// smallest relative to their age. Within the rate limit's interval, <c>spanMs</c>, only buckets at most <c>length</c> ms
+    /// apart may be merged. An eligible pair always exists.
     /// </summary>
     private void MergeTwoBuckets(long nowMs, long spanMs, long length)
     {

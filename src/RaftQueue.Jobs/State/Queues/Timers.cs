@@ -13,23 +13,25 @@ internal sealed class Timers(OrderedTree tree)
     private const int KindShift = 52;
     private const long SequenceMask = (1L << KindShift) - 1;
 
-    /// <summary>Timers with this time never fire. Each marks something that is waiting for delivery to another shard.</summary>
+    /// <summary>
+    /// The due time of timers that never fire. Such a timer only marks something that is waiting for delivery to another shard.
+    /// </summary>
     public const long Never = TreeEntry.MaxTime;
 
     private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
-    // Pending changes that have not been applied to the tree yet.
+    // Timer insertions and removals that have not been applied to the timer tree yet.
     private readonly List<TreeEntry> _pendingInserts = [];
     private readonly List<TreeEntry> _pendingRemovals = [];
     private long _earliestPendingInsert = long.MaxValue;
 
-    /// <summary>The number of messages in the outbox.</summary>
+    /// <summary>The number of messages that are waiting to be delivered to other shards.</summary>
     public long MessageCount { get; private set; }
 
     /// <summary>The time of the earliest timer in Unix milliseconds, or <c>long.MaxValue</c> if there is none.</summary>
     public long NextMs => Tree.TryFirst(out TreeEntry first) && first.Time != Never ? first.Time : long.MaxValue;
 
-    /// <summary>The tree, after applying all pending changes.</summary>
+    /// <summary>The tree that stores the timers. Accessing it first applies all buffered insertions and removals.</summary>
     private OrderedTree Tree
     {
         get
@@ -56,7 +58,10 @@ internal sealed class Timers(OrderedTree tree)
 
     public void Remove(in TreeEntry entry) => _pendingRemovals.Add(entry);
 
-    /// <summary>Applies the pending changes to the tree. Must be called before a log entry ends.</summary>
+    /// <summary>
+    /// Applies the buffered timer insertions and removals to the timer tree. Must be called before the current log entry has
+    /// finished being applied.
+    /// </summary>
     public void Flush()
     {
         if (_pendingInserts.Count == 0 && _pendingRemovals.Count == 0)
@@ -87,7 +92,10 @@ internal sealed class Timers(OrderedTree tree)
         }
     }
 
-    /// <summary>Cancels out timers that were both inserted and removed, in either order.</summary>
+    /// <summary>
+    /// Drops each timer that appears in both the pending inserts and the pending removals, because the two cancel out in either
+    /// order.
+    /// </summary>
     private void CancelOutPairs()
     {
         int insert = 0;

@@ -261,7 +261,8 @@ public static class JobReplies
             return;
         }
 
-        // The state machine omits a large payload from the result of a command that modifies a job.
+        // The job has a payload that is not available here, so write none. The state machine omits a large payload from the
+        // result of a command that modifies a job.
         if (job.PayloadKind != PayloadKind.None && !job.HasPayload)
             return;
         ReadOnlySpan<byte> json = job.HasPayload ? job.Payload : "null"u8;

@@ -4,7 +4,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>Writes queues as responses. Each method returns false if the state machine's result cannot be decoded.</summary>
+/// <summary>
+/// Writes queue descriptions to HTTP responses. Each method returns false if the state machine's result cannot be decoded.
+/// </summary>
 public static class QueueReplies
 {
     /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>

@@ -226,7 +226,9 @@ public sealed class ReplyWriter : IResettable, IDisposable
             WriteDouble((double)number);
     }
 
-    /// <summary>Writes JSON text: verbatim in JSON, and as a str in MessagePack.</summary>
+    /// <summary>
+    /// Writes a value that is already JSON text: verbatim in a JSON response, and as a string in a MessagePack response.
+    /// </summary>
     public void JsonText(ReadOnlySpan<byte> json)
     {
         Count();

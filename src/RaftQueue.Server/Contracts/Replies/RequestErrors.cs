@@ -49,7 +49,7 @@ public sealed class RequestErrors
             _errors.Add(new RequestError(Pointer(member), detail));
     }
 
-    /// <summary>Adds an error at an explicit pointer.</summary>
+    /// <summary>Adds an error at the given JSON Pointer, instead of at the parser's current path.</summary>
     public void AddAt(string pointer, string detail)
     {
         Count++;

@@ -89,7 +89,9 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         MessagePackPatching.SetCount(scratch.Content, header, items.Count);
     }
 
-    /// <summary>Reads the headers and adds the request's trace context unless they contain one.</summary>
+    /// <summary>
+    /// Reads the job's headers, and adds the HTTP request's trace context to them unless they already contain a trace context.
+    /// </summary>
     private void ReadHeaders(scoped ref ValueReader reader, MessagePackWriter writer)
     {
         _hasHeaders = true;
@@ -136,7 +138,8 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         bool isRepeated = HasHeader(header, name, count);
         if (reader.TryTakeString(out ReadOnlySpan<byte> value) && !isRepeated && !name.IsEmpty)
         {
-            // Once the headers are too large, count their size without storing them, so that the buffer stays small for any body.
+            // Once the job's headers are too large, count their size without storing them, so that the buffer stays small however
+            // large the request body is.
             if (scratch.Content.Length - header < 4 * limits.HeaderBytes && value.Length <= limits.HeaderBytes)
             {
                 writer.WriteString(name);

@@ -93,7 +93,7 @@ public sealed class JobFields
             fields._wanted.Add(Members[member]);
         }
 
-        // Requesting the payload includes it in either form, JSON or bytes.
+        // Selecting `payload` also selects the fields of a binary payload, `payloadBase64` and `contentType`.
         if (fields.Has(JsonNames.Payload))
             fields._wanted.UnionWith([JsonNames.PayloadBase64, JsonNames.ContentType]);
         return null;

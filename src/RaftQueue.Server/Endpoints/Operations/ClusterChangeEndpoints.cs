@@ -11,7 +11,7 @@ namespace RaftQueue.Server.Endpoints;
 
 /// <summary>
 /// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c> and <c>DELETE /v1/cluster/members/{id}</c>. All shards are
-/// changed concurrently. Repeating a request is safe and completes a partial change.
+/// changed concurrently. Repeating a request is safe, and finishes a change that was only partly applied.
 /// </summary>
 internal static class ClusterChangeEndpoints
 {

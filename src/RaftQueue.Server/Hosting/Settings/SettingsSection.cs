@@ -67,7 +67,10 @@ internal sealed class SettingsSection(IConfigurationSection section)
         static long ToLong(object? number) => Convert.ToInt64(number, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Like <see cref="Fill"/>, but also rejects any other setting in the section.</summary>
+    /// <summary>
+    /// Reads the section's settings into the options, like <see cref="Fill"/>, but also rejects any setting that the options do
+    /// not define.
+    /// </summary>
     public T FillAll<T>(T options)
         where T : notnull
     {

@@ -28,8 +28,8 @@ internal static class QueueLimits
     }
 
     /// <summary>
-    /// Describes what is currently holding jobs back, or returns an empty string. The queue's own rate limit is never named,
-    /// because it is impossible to know whether jobs are waiting for it or for a worker.
+    /// Describes what currently keeps the queue's jobs from starting, or returns an empty string. The queue's own rate limit is
+    /// never named, because it is impossible to know whether jobs are waiting for that limit or for a worker.
     /// </summary>
     public static string Held(QueueInfo queue)
     {

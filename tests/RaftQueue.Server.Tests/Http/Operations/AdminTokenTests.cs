@@ -12,7 +12,10 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
 
     private readonly HttpClient _http = locked.Node.Http;
 
-    /// <summary>The routes are enumerated from the server so that the test cannot miss any.</summary>
+    /// <summary>
+    /// Every route except the public ones must require the token. The routes are enumerated from the server so that the test
+    /// cannot miss any.
+    /// </summary>
     [Fact]
     public async Task EveryRouteButTheOpenOnesNeedsTheToken()
     {
@@ -141,7 +144,9 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.StartsWith("HTTP/1.1 401", await connection.ReceiveAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>Some tools send a token with every request.</summary>
+    /// <summary>
+    /// A node with no token configured must accept requests that carry one, because some tools send a token with every request.
+    /// </summary>
     [Fact]
     public async Task ANodeWithoutTheSettingAcceptsAnyToken()
     {

@@ -89,7 +89,10 @@ public sealed class ConnectionsTests : IAsyncLifetime
         await WaitUntilAsync(async () => (await EnqueueAsync("awaited")).Status == 201);
     }
 
-    /// <summary>An unauthenticated client can request the OpenAPI document and never read the response.</summary>
+    /// <summary>
+    /// Unauthenticated clients request the OpenAPI document and never read the response. They must not be able to occupy all
+    /// connections and lock out other clients.
+    /// </summary>
     [Fact]
     public async Task UnauthenticatedConnectionsCannotLockOutOtherClients()
     {

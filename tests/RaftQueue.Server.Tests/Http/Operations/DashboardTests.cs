@@ -53,7 +53,10 @@ public sealed partial class DashboardTests(TestNode node) : IClassFixture<TestNo
         Assert.Equal((200, 0), (head.Status, head.Body.Length));
     }
 
-    /// <summary>A file that was renamed or omitted from the assembly would cause a blank page.</summary>
+    /// <summary>
+    /// Every file that the dashboard references must be served. A file that was renamed or omitted from the assembly would cause
+    /// a blank page.
+    /// </summary>
     [Fact]
     public async Task EveryReferencedFileExists()
     {

@@ -96,7 +96,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     /// <summary>
-    /// OpenTelemetry keeps a time series for every queue name forever, so old queues could exhaust its cardinality limit.
+    /// OpenTelemetry keeps a time series for every queue name forever. New queues must still appear in the metrics, even if
+    /// earlier queues would have exhausted its cardinality limit.
     /// </summary>
     [Fact]
     public async Task NewQueuesAreReportedRegardlessOfHowManyExistedBefore()

@@ -38,7 +38,8 @@ public sealed class StallsAndStopsTests
     [Fact]
     public async Task ShutdownCompletesWaitingRequests()
     {
-        // The drain timeout is shorter than the requests' waits, so any request that the shutdown fails to complete is aborted.
+        // The shutdown's drain timeout (45 s) is shorter than the requests' `waitMs` (60 s). A request that the shutdown fails to
+        // complete is therefore aborted, which fails the test, instead of ending by itself.
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Reply put = await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
@@ -89,8 +90,8 @@ public sealed class StallsAndStopsTests
         node.Host.Server.BeginStop();
         Reply lease = await node.Http.PostAsync("/v1/leases", body, key);
 
-        // The node is stopping. A repeated request with an idempotency key still gets its original lease. Without a key it gets
-        // 503, so that the client leases the available job from another node.
+        // The node is stopping. A repeated lease request with an idempotency key still gets its original lease. A request without
+        // a key gets 503, so that the client leases the available job from another node.
         Assert.Equal(keyed ? 200 : 503, lease.Status);
         if (keyed)
             Assert.Equal(token, Assert.Single(lease.Json["jobs"]!.AsArray())!["lease"]!["token"]!.GetValue<string>());

@@ -171,7 +171,7 @@ internal static class Comparison
     }
 
     /// <summary>A row of the comparison table.</summary>
-    /// <param name="MeasureAsync">Returns jobs per second, or milliseconds.</param>
+    /// <param name="MeasureAsync">Measures one system and returns jobs per second, or a latency in milliseconds.</param>
     /// <param name="IsTime">Whether the result is in milliseconds.</param>
     private sealed record Row(string Name, Func<IPeer, TimeSpan, Task<double>> MeasureAsync, bool IsTime = false)
     {

@@ -19,8 +19,8 @@ internal sealed record ClusterPlan(string Directory, int Port)
     public int SnapshotEvery { get; init; }
 
     /// <summary>
-    /// Gets whether heartbeats are seconds apart, so that in between only a write makes the leader contact its followers. Applies
-    /// only to DotNext.
+    /// Gets whether heartbeats are sent only every few seconds. Between them, the leader contacts its followers only to replicate
+    /// a write. Applies only to DotNext.
     /// </summary>
     public bool SlowHeartbeats { get; init; }
 

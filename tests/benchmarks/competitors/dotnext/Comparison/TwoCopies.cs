@@ -33,8 +33,8 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             for (int job = 0; job < JobsDuringOutage; job++)
                 Enqueue(leader);
 
-            // Wait until the follower that stayed up has applied the last job. It learns of the commit from a heartbeat, so the
-            // next heartbeat is then seconds away.
+            // Wait until the follower that stayed up has applied the last job. The follower learns of that commit from a
+            // heartbeat, so when the wait ends, a heartbeat has just been sent and the next one is seconds away.
             Waiting.ForSameState([leader, second]);
             lagging.Start();
             Waiting.Until(() => lagging.TryGet("/healthz/live", out _), "the stopped node did not restart");

@@ -110,8 +110,8 @@ internal sealed class Peer
     }
 
     /// <summary>
-    /// Creates the cluster configuration with a static list of all members. If one node bootstrapped the cluster and added the
-    /// others, it would lose them with its first snapshot.
+    /// Creates the cluster configuration with a static list of all members. If one node instead bootstrapped the cluster and
+    /// added the others, that node would forget the added members when it took its first snapshot.
     /// </summary>
     private static RaftCluster.TcpConfiguration Configuration(PeerSettings settings)
     {

@@ -51,8 +51,8 @@ public sealed class PackageTests
     }
 
     /// <summary>
-    /// RaftQueue's reader must read floats that the third-party MessagePack package wrote. RaftQueue's own writer never writes
-    /// floats, but clients send them.
+    /// RaftQueue's reader must read floats that the third-party MessagePack package wrote. <c>MessagePackWriter</c> has no
+    /// method for floats, but clients send them.
     /// </summary>
     [Fact]
     public void ThisReaderReadsFloatsOfThePackage() =>

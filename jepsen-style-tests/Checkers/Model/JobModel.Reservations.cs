@@ -96,8 +96,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Called when the queue's settings change. Updates the queue's leased jobs so that each holds a permit from every rate or
-    /// concurrency limit that now applies to it.
+    /// Called when the queue's settings change. Updates the queue's leased jobs so that each counts against the concurrency of
+    /// every limit that now applies to it. Rate limits are not charged, because the jobs have already started.
     /// </summary>
     private void ChangeLimits(ModelQueue queue, IReadOnlyList<string> before)
     {

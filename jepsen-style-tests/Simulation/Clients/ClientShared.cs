@@ -166,8 +166,8 @@ internal sealed class ClientShared
     }
 
     /// <summary>
-    /// Returns a random job, and its version if a read has reported one. Recently seen jobs are preferred, so that reads overlap
-    /// with writes.
+    /// Returns the job from a random earlier enqueue or read, with its version if that call was a read. Recent calls are
+    /// preferred, so that reads overlap with writes.
     /// </summary>
     public (JobId Job, long? Version)? AnyJob(SplitMix64 random)
     {

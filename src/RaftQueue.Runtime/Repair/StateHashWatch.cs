@@ -18,7 +18,7 @@ internal sealed class StateHashWatch(NodeShared node, CheckpointFiles files)
     /// <summary>
     /// The number of times that a node must compare state hashes with its peers after startup before it may serve its state to
     /// them. The first comparison runs at startup, and the second may be too early for peers that have only just connected. By
-    /// the third, all peers have reported.
+    /// the third, connected peers have had time to report.
     /// </summary>
     private const int RoundsUntilTrusted = 3;
 

@@ -9,6 +9,7 @@ namespace RaftQueue.Cli.Tests;
 /// Tests how <c>raftqueue work</c> handles commands that print too much, leave processes behind, or are running when the worker
 /// stops.
 /// </summary>
+[Trait("Category", "Long")]
 public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -16,7 +17,6 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ACommandThatPrintsTooMuchStillSucceeds()
     {
         string id = await EnqueueAsync("much");
@@ -34,7 +34,6 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
 
     /// <summary>The output fits the size limit as text but not as JSON, in which each newline takes two bytes.</summary>
     [Fact]
-    [Trait("Category", "Long")]
     public async Task AResultThatIsTooLongAsJsonIsTruncated()
     {
         string id = await EnqueueAsync("lines");
@@ -50,7 +49,6 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Category", "Long")]
     public async Task ChildProcessesAreKilledWithTheCommand(bool isPortable)
     {
         string id = await EnqueueAsync("stopped");
@@ -71,7 +69,6 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     /// attempt.
     /// </summary>
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ChildProcessesOfAFailedCommandAreKilled()
     {
         await EnqueueAsync("failed");
@@ -142,7 +139,6 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ACommandHasSomeTimeToFinishAfterAStop()
     {
         string done = await EnqueueAsync("grace");

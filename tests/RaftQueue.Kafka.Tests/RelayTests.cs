@@ -6,6 +6,7 @@ using RaftQueue.Client;
 namespace RaftQueue.Kafka.Tests;
 
 /// <summary>Tests relaying jobs from three real nodes to mock Kafka brokers.</summary>
+[Trait("Category", "Long")]
 public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();

@@ -5,6 +5,7 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>After a restore, every cross-shard effect has happened exactly once or is still pending.</summary>
+[Trait("Category", "Long")]
 public sealed class ConsistentBackupTests
 {
     private const long DayMs = 86_400_000;

@@ -300,7 +300,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal("ready", (await cluster.JsonAsync("job", id)).GetProperty("state").GetString());
         Assert.Equal(1, (await cluster.JsonAsync("queues", "purge", "emptied")).GetProperty("changed").GetInt32());
         Assert.Equal(1, (await cluster.CommandAsync("job", id)).Code);
-        Assert.Equal(1, (await cluster.CommandAsync("queues", "purge", "nobody")).Code);
+        Assert.Equal(1, (await cluster.CommandAsync("queues", "purge", "absent")).Code);
     }
 
     [Fact]
@@ -473,7 +473,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.False((await cluster.JsonAsync("queues", "resume", "held")).GetProperty("paused").GetBoolean());
         await cluster.CommandAsync("work", "held", "--drain", "--", "cat");
         Assert.Equal(1, await cluster.CountAsync("held", "succeeded"));
-        Assert.Equal(1, (await cluster.CommandAsync("queues", "resume", "nobody")).Code);
+        Assert.Equal(1, (await cluster.CommandAsync("queues", "resume", "absent")).Code);
         (await cluster.CommandAsync("queues", "delete", "held")).Ok();
         Assert.Equal(1, (await cluster.CommandAsync("queues", "delete", "held")).Code);
     }

@@ -12,12 +12,12 @@ public sealed class FullQueueTests(LocalCluster cluster) : IClassFixture<LocalCl
     [Fact]
     public async Task TheCommandWaitsForTheRequestedTime()
     {
-        await FillAsync("told");
-        Run.Result rejected = await cluster.CommandAsync("enqueue", "told", "2", "--wait", "100ms");
+        await FillAsync("memo");
+        Run.Result rejected = await cluster.CommandAsync("enqueue", "memo", "2", "--wait", "100ms");
         Assert.Equal(1, rejected.Code);
         Assert.Contains("queue_full", rejected.Error, StringComparison.Ordinal);
-        Task<Run.Result> waiting = cluster.CommandAsync("enqueue", "told", "3", "--wait", "1m");
-        await DrainAsync("told");
+        Task<Run.Result> waiting = cluster.CommandAsync("enqueue", "memo", "3", "--wait", "1m");
+        await DrainAsync("memo");
         (await waiting).Ok();
     }
 

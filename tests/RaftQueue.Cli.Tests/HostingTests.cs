@@ -33,7 +33,7 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
             seen.Scopes[scoped] = true;
             if (context.Attempt <= job.Fails)
                 throw new InvalidOperationException("mailbox full");
-            if (job.To == "nobody")
+            if (job.To == "noname")
                 context.Outcome = JobOutcome.Dead("no such address");
             if (job.To == "slow")
             {
@@ -67,14 +67,14 @@ public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalClus
             await client.EnqueueAsync("objects", new Mail("ada")),
             await client.EnqueueAsync("objects", new Mail("grace", Fails: 1), quickly),
             await client.EnqueueAsync("objects", new Invoice(12.50m)),
-            await client.EnqueueAsync("objects", new Mail("nobody")),
+            await client.EnqueueAsync("objects", new Mail("noname")),
         ];
         Job?[] done = await Task.WhenAll(jobs.Select(job => client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60))));
         Assert.Equal([JobState.Succeeded, JobState.Succeeded, JobState.Succeeded, JobState.Dead], done.Select(job => job!.State));
         Assert.Equal("""{"paid":12.50}""", done[2]!.Result!.Value.Text);
         Assert.Equal("no such address", done[3]!.Error);
         Seen seen = host.Services.GetRequiredService<Seen>();
-        Assert.Equal(["ada 1", "grace 2", "invoice 12.50", "nobody 1"], seen.Jobs.Order());
+        Assert.Equal(["ada 1", "grace 2", "invoice 12.50", "noname 1"], seen.Jobs.Order());
         Assert.Equal(4, seen.Scopes.Count);
         await host.StopAsync();
     }

@@ -19,7 +19,7 @@ public sealed class ImpostorNodeTests
         Process? impostor = null;
         try
         {
-            (await cluster.CommandAsync("enqueue", "secrets", "\"for nobody else\"")).Ok();
+            (await cluster.CommandAsync("enqueue", "secrets", "\"a private value\"")).Ok();
             Run.Signal(cluster.ProcessOf(3), Run.SigKill);
             JsonNode settings = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(cluster.Data, "node3.json")))!;
             JsonObject own = settings["RaftQueue"]!.AsObject();

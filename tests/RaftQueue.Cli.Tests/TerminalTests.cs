@@ -13,7 +13,7 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
         await cluster.CommandAsync("work", "colours", "--drain", "--", "false");
         Assert.DoesNotContain(Escape, (await cluster.CommandAsync("jobs", "colours")).Ok(), StringComparison.Ordinal);
         Assert.Contains(Escape, await OnTerminalAsync("jobs colours"), StringComparison.Ordinal);
-        Assert.Contains(Escape, await OnTerminalAsync("job nobody; true"), StringComparison.Ordinal);
+        Assert.Contains(Escape, await OnTerminalAsync("job absent; true"), StringComparison.Ordinal);
         Assert.DoesNotContain(Escape, await OnTerminalAsync("jobs colours", "NO_COLOR=1 "), StringComparison.Ordinal);
     }
 
@@ -47,9 +47,9 @@ public sealed class TerminalTests(LocalCluster cluster) : IClassFixture<LocalClu
     public async Task WorkPrintsItsQueuesAndASummary()
     {
         for (int i = 0; i < 2; i++)
-            (await cluster.CommandAsync("enqueue", "told", $"{i}", "--max-attempts", "1")).Ok();
-        string output = await OnTerminalAsync("work told --drain -- grep 1");
-        Assert.Contains("waiting for jobs in told", output, StringComparison.Ordinal);
+            (await cluster.CommandAsync("enqueue", "memo", $"{i}", "--max-attempts", "1")).Ok();
+        string output = await OnTerminalAsync("work memo --drain -- grep 1");
+        Assert.Contains("waiting for jobs in memo", output, StringComparison.Ordinal);
         Assert.Contains("1 succeeded, 1 failed, 0 released", output, StringComparison.Ordinal);
     }
 

@@ -467,16 +467,16 @@ public sealed class WireTests
     public async Task AQueueIsPausedAndResumed()
     {
         var servers = new FakeServers(request =>
-            request.Path.Contains("nobody", StringComparison.Ordinal)
+            request.Path.Contains("absent", StringComparison.Ordinal)
                 ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
                 : FakeServers.Json(200, """{"name":"a b","paused":true,"counts":{}}""")
         );
         using RaftQueueClient client = servers.Client();
         Assert.True((await client.PauseAsync("a b")).Paused);
         Assert.NotNull(await client.ResumeAsync("a b"));
-        Assert.Null(await client.ResumeAsync("nobody"));
+        Assert.Null(await client.ResumeAsync("absent"));
         Assert.Equal(
-            ["POST /v1/queues/a%20b/pause", "POST /v1/queues/a%20b/resume", "POST /v1/queues/nobody/resume"],
+            ["POST /v1/queues/a%20b/pause", "POST /v1/queues/a%20b/resume", "POST /v1/queues/absent/resume"],
             servers.Requests.Select(request => $"{request.Method} {request.Path}")
         );
     }
@@ -485,15 +485,15 @@ public sealed class WireTests
     public async Task AQueueIsDeleted()
     {
         var servers = new FakeServers(request =>
-            request.Path.Contains("nobody", StringComparison.Ordinal)
+            request.Path.Contains("absent", StringComparison.Ordinal)
                 ? FakeServers.Json(404, """{"code":"queue_not_found"}""")
                 : FakeServers.Json(204, "")
         );
         using RaftQueueClient client = servers.Client();
         Assert.True(await client.DeleteQueueAsync("a b", force: true));
-        Assert.False(await client.DeleteQueueAsync("nobody"));
+        Assert.False(await client.DeleteQueueAsync("absent"));
         Assert.Equal(
-            ["DELETE /v1/queues/a%20b?force=true", "DELETE /v1/queues/nobody?force=false"],
+            ["DELETE /v1/queues/a%20b?force=true", "DELETE /v1/queues/absent?force=false"],
             servers.Requests.Select(request => $"{request.Method} {request.Path}")
         );
     }

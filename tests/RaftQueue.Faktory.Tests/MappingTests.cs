@@ -108,7 +108,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     [InlineData("""{"payload":"text"}""", """["text"]""", "other4")]
     [InlineData("{}", "[null]", "other5")]
     [InlineData("""{"payloadBase64":"AQI=","contentType":"application/octet-stream"}""", """["AQI="]""", "other6")]
-    [InlineData("""{"payload":[],"headers":{"faktory.job":"somebody else's"}}""", "[]", "other7")]
+    [InlineData("""{"payload":[],"headers":{"faktory.job":"a foreign value"}}""", "[]", "other7")]
     public async Task AJobEnqueuedOverHttpCanBeFetched(string job, string arguments, string type)
     {
         string queue = type == "mail" ? "other2" : type;

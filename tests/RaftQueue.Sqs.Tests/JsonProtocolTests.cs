@@ -246,23 +246,23 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     {
         await _http.JsonAsync(
             "CreateQueue",
-            """{"QueueName":"told","Attributes":{"VisibilityTimeout":"45","DelaySeconds":"0","ReceiveMessageWaitTimeSeconds":"1"}}"""
+            """{"QueueName":"memo","Attributes":{"VisibilityTimeout":"45","DelaySeconds":"0","ReceiveMessageWaitTimeSeconds":"1"}}"""
         );
-        await _http.JsonAsync("CreateQueue", """{"QueueName":"told"}""");
-        await _http.SendTextAsync("told", "1");
-        await _http.SendTextAsync("told", "2");
-        Assert.NotNull(await _http.ReceiveAsync("told"));
+        await _http.JsonAsync("CreateQueue", """{"QueueName":"memo"}""");
+        await _http.SendTextAsync("memo", "1");
+        await _http.SendTextAsync("memo", "2");
+        Assert.NotNull(await _http.ReceiveAsync("memo"));
         await _http.JsonAsync(
             "SendMessage",
-            $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","MessageBody":"later","DelaySeconds":7200}"""
+            $$"""{"QueueUrl":"{{_http.AddressOf("memo")}}","MessageBody":"later","DelaySeconds":7200}"""
         );
         Reply reply = await _http.JsonAsync(
             "GetQueueAttributes",
-            $$"""{"QueueUrl":"{{_http.AddressOf("told")}}","AttributeNames":["All"]}"""
+            $$"""{"QueueUrl":"{{_http.AddressOf("memo")}}","AttributeNames":["All"]}"""
         );
         JsonNode reported = reply.Json["Attributes"]!;
         Assert.Equal(
-            ("1", "1", "1", "45", "1", "arn:aws:sqs:us-east-1:000000000000:told"),
+            ("1", "1", "1", "45", "1", "arn:aws:sqs:us-east-1:000000000000:memo"),
             (
                 Of("ApproximateNumberOfMessages"),
                 Of("ApproximateNumberOfMessagesNotVisible"),
@@ -275,7 +275,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
         // Clients parse these two attributes as 32-bit integers and fail if they are missing. Messages are kept indefinitely by
         // default, so the retention period is reported as the largest such integer.
         Assert.Equal(("1048576", "2147483647"), (Of("MaximumMessageSize"), Of("MessageRetentionPeriod")));
-        Assert.Null((await _http.GetReplyAsync("/v1/queues/told")).Json["settings"]!["defaults"]!["expireAfterMs"]);
+        Assert.Null((await _http.GetReplyAsync("/v1/queues/memo")).Json["settings"]!["defaults"]!["expireAfterMs"]);
 
         string Of(string name) => reported[name]!.GetValue<string>();
     }
@@ -283,12 +283,12 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AnUnknownQueueIsEmpty()
     {
-        Assert.Null(await _http.ReceiveAsync("nobody-made-it"));
-        Reply address = await _http.JsonAsync("GetQueueUrl", """{"QueueName":"nobody-made-it"}""");
-        Assert.Equal((200, _http.AddressOf("nobody-made-it")), (address.Status, address.Json["QueueUrl"]!.GetValue<string>()));
+        Assert.Null(await _http.ReceiveAsync("never-declared"));
+        Reply address = await _http.JsonAsync("GetQueueUrl", """{"QueueName":"never-declared"}""");
+        Assert.Equal((200, _http.AddressOf("never-declared")), (address.Status, address.Json["QueueUrl"]!.GetValue<string>()));
         Reply attributes = await _http.JsonAsync(
             "GetQueueAttributes",
-            $$"""{"QueueUrl":"{{_http.AddressOf("nobody-made-it")}}","AttributeNames":["ApproximateNumberOfMessages"]}"""
+            $$"""{"QueueUrl":"{{_http.AddressOf("never-declared")}}","AttributeNames":["ApproximateNumberOfMessages"]}"""
         );
         Assert.Equal("""{"Attributes":{"ApproximateNumberOfMessages":"0"}}""", attributes.Text);
     }

@@ -58,16 +58,16 @@ public sealed class QueryProtocolTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task QueuesAreListedAndDescribed()
     {
-        await _http.FormAsync("Action=CreateQueue&QueueName=told-1");
-        await _http.FormAsync("Action=CreateQueue&QueueName=told-2");
+        await _http.FormAsync("Action=CreateQueue&QueueName=memo-1");
+        await _http.FormAsync("Action=CreateQueue&QueueName=memo-2");
         Assert.Equal(
-            [_http.AddressOf("told-1"), _http.AddressOf("told-2")],
-            (await _http.FormAsync("Action=ListQueues&QueueNamePrefix=told")).Elements("QueueUrl").Select(one => one.Value)
+            [_http.AddressOf("memo-1"), _http.AddressOf("memo-2")],
+            (await _http.FormAsync("Action=ListQueues&QueueNamePrefix=memo")).Elements("QueueUrl").Select(one => one.Value)
         );
-        Assert.Equal(_http.AddressOf("told-1"), (await _http.FormAsync("Action=GetQueueUrl&QueueName=told-1")).Xml("QueueUrl"));
+        Assert.Equal(_http.AddressOf("memo-1"), (await _http.FormAsync("Action=GetQueueUrl&QueueName=memo-1")).Xml("QueueUrl"));
         Reply attributes = await _http.FormAsync(
             "Action=GetQueueAttributes&AttributeName.1=VisibilityTimeout&AttributeName.2=ApproximateNumberOfMessages",
-            "/000000000000/told-1"
+            "/000000000000/memo-1"
         );
         Assert.Equal(
             ["VisibilityTimeout30", "ApproximateNumberOfMessages0"],

@@ -67,7 +67,7 @@ internal sealed class Transcript
                     _text.AppendLine("refused");
                 break;
             case "step":
-                Node.StepDown("told", _nowMs);
+                Node.StepDown("test", _nowMs);
                 break;
             case "closed":
                 Node.ConnectionClosed(new NodeId((int)words.Number()), _nowMs);

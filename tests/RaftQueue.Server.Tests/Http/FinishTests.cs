@@ -57,9 +57,9 @@ public sealed class FinishTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"token":"TOKEN","delayMs":-1}""", "invalid")]
     public async Task AFailedFinishReturnsWithoutWaitingForJobs(string nack, string status)
     {
-        string[] tokens = await TokensAsync($"told-{status}", 2);
+        string[] tokens = await TokensAsync($"memo-{status}", 2);
         Reply reply = await LeaseAsync(
-                $$"""{"queues":["told-{{status}}"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}],"nacks":[{{nack.Replace("TOKEN", tokens[1], StringComparison.Ordinal)}}]} }"""
+                $$"""{"queues":["memo-{{status}}"],"waitMs":60000,"finish":{"acks":[{"token":"{{tokens[0]}}"}],"nacks":[{{nack.Replace("TOKEN", tokens[1], StringComparison.Ordinal)}}]} }"""
             )
             .WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Equal(["ok", status], Statuses(reply));

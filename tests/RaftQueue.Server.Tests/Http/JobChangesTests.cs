@@ -113,17 +113,17 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ADeadJobIsCorrectedAndRetried()
     {
-        string id = await EnqueueAsync("mended", """{"payload":"bad"}""");
-        Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["mended"]}""");
+        string id = await EnqueueAsync("edited", """{"payload":"bad"}""");
+        Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["edited"]}""");
         string token = Text(leased.Json["jobs"]![0]!["lease"]!, "token");
         await node.Http.PostAsync("/v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","dead":true}]}""");
         Reply timed = await PatchAsync(id, """{"payload":"good","delayMs":0}""");
         Assert.Equal((409, "wrong_state"), (timed.Status, timed.Code));
         Assert.Contains("/retry", Text(timed.Json, "detail"), StringComparison.Ordinal);
-        Reply corrected = await PatchAsync(id, """{"payload":"good","priority":2,"tags":["mended"]}""");
+        Reply corrected = await PatchAsync(id, """{"payload":"good","priority":2,"tags":["edited"]}""");
         Assert.Equal((200, "dead", "good"), (corrected.Status, Text(corrected.Json, "state"), Text(corrected.Json, "payload")));
         await node.Http.PostAsync($"/v1/jobs/{id}/retry", "{}");
-        leased = await node.Http.PostAsync("/v1/leases", """{"queues":["mended"]}""");
+        leased = await node.Http.PostAsync("/v1/leases", """{"queues":["edited"]}""");
         Assert.Equal((id, "good"), (Text(leased.Json["jobs"]![0]!, "id"), Text(leased.Json["jobs"]![0]!, "payload")));
     }
 

@@ -137,7 +137,7 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AnInvalidBulkChangeIsRejectedWithItsReason()
     {
-        Assert.Equal((404, "queue_not_found"), StatusOf(await BulkAsync("""{"filter":{"queue":"nobody"},"action":"cancel"}""")));
+        Assert.Equal((404, "queue_not_found"), StatusOf(await BulkAsync("""{"filter":{"queue":"absent"},"action":"cancel"}""")));
         Assert.Equal((400, "invalid_request"), StatusOf(await BulkAsync("""{"filter":{},"action":"cancel"}""")));
         Assert.Equal(415, (await node.Http.SendAsync(HttpMethod.Post, "/v1/jobs/bulk", [0x80], "application/msgpack")).Status);
     }
@@ -162,10 +162,10 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task UnknownTargetsAreNotFoundAndUnknownFieldsAreRejected()
     {
-        Reply unknown = await SendAsync("/v1/queues/nobody/purge");
+        Reply unknown = await SendAsync("/v1/queues/absent/purge");
         Assert.Equal((404, "queue_not_found"), StatusOf(unknown));
         Assert.NotNull(unknown.Header("RaftQueue-Index"));
-        Assert.Equal((404, "queue_not_found"), StatusOf(await SendAsync("/v1/queues/nobody/redrive")));
+        Assert.Equal((404, "queue_not_found"), StatusOf(await SendAsync("/v1/queues/absent/redrive")));
         Assert.Equal((404, "operation_not_found"), StatusOf(await node.Http.GetReplyAsync("/v1/operations/nothing")));
         Assert.Equal(
             (404, "operation_not_found"),

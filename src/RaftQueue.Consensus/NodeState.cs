@@ -70,8 +70,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public bool IsUnfit { get; set; }
 
     /// <summary>
-    /// Whether this node asks the leader to start a new checkpoint, which may shrink its oversized checkpoint file. See
-    /// <see cref="RaftNode.WantsCheckpoint"/>.
+    /// Whether this node asks the leader to start a new checkpoint. See <see cref="RaftNode.WantsCheckpoint"/>.
     /// </summary>
     public bool WantsCheckpoint { get; set; }
 

@@ -167,8 +167,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Set by the caller if a new checkpoint may shrink this node's oversized checkpoint file. Heartbeat replies report this to
-    /// the leader, which decides when checkpoints are taken.
+    /// Set by the caller if this node needs a new checkpoint, to shrink an oversized file or to replace a corrupt one. Heartbeat
+    /// replies report this to the leader, which decides when checkpoints are taken.
     /// </summary>
     public bool WantsCheckpoint
     {
@@ -176,10 +176,7 @@ public sealed partial class RaftNode
         set => _state.WantsCheckpoint = value;
     }
 
-    /// <summary>
-    /// On a leader, whether this node or any responsive peer has asked for a new checkpoint in order to shrink its checkpoint
-    /// file.
-    /// </summary>
+    /// <summary>On a leader, whether this node or any responsive peer has asked for a new checkpoint.</summary>
     public bool IsCheckpointWanted => _state.WantsCheckpoint || _replication.IsCheckpointWanted();
 
     /// <summary>

@@ -53,7 +53,10 @@ internal sealed record NodeParts(
             RaftNode raft = NewRaft(shared, shard, opening.Start, environment.Random);
             if (opening.Bootstrap is { } membership)
                 raft.Bootstrap(membership, shared.Clock.MonotonicMicroseconds / 1000);
-            replicas[i] = new ShardReplica(shared, replica, raft, applies[i], shard, opening.LastStampMs);
+            replicas[i] = new ShardReplica(shared, replica, raft, applies[i], shard, opening.LastStampMs)
+            {
+                Files = directory.Files,
+            };
             if (opening.StateNeeded is { } index)
                 replicas[i].AwaitState(index);
         }

@@ -214,9 +214,7 @@ internal sealed class LeaderReplication
     /// <summary>Returns whether any responsive peer has a full disk.</summary>
     public bool IsAnyFull() => _peers.Exists(peer => IsFull(peer) && !IsStale(peer.LastHeardMs));
 
-    /// <summary>
-    /// Returns whether any responsive peer has asked for a new checkpoint in order to shrink its checkpoint file.
-    /// </summary>
+    /// <summary>Returns whether any responsive peer has asked for a new checkpoint.</summary>
     public bool IsCheckpointWanted() => _peers.Exists(peer => peer.WantsCheckpoint && !IsStale(peer.LastHeardMs));
 
     /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>

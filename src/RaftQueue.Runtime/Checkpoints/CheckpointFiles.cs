@@ -29,6 +29,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
     private readonly LogIndex?[] _replayFrom = new LogIndex?[options.Shards];
     private readonly bool[] _agreedSince = new bool[options.Shards];
+    private readonly bool[] _awaitsCheckpoint = new bool[options.Shards];
 
     public IDisk Disk => disk;
 
@@ -134,6 +135,24 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
         }
     }
 
+    /// <summary>Checks whether markers of an earlier process remain after the shard's state was loaded at startup.</summary>
+    public void Loaded(ShardId shard)
+    {
+        bool isMarked = StateMark.Corrupt.IsSet(disk, DirectoryOf(shard)) || StateMark.Repair.IsSet(disk, DirectoryOf(shard));
+        lock (_gate)
+            _awaitsCheckpoint[shard.Value] = isMarked;
+    }
+
+    /// <summary>
+    /// Returns whether the shard started with a corrupt or diverged checkpoint that no new checkpoint has replaced yet.
+    /// Thread-safe.
+    /// </summary>
+    public bool AwaitsCheckpoint(ShardId shard)
+    {
+        lock (_gate)
+            return _awaitsCheckpoint[shard.Value];
+    }
+
     /// <summary>
     /// Clears the markers left by earlier processes, now that a new checkpoint has replaced the corrupt or diverged state.
     /// Markers set by this process remain, because the new checkpoint may still contain those problems.
@@ -146,6 +165,7 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
             clearsReplay = _agreedSince[shard.Value] || _needRepair[shard.Value];
             _needRepair[shard.Value] = false;
             _agreedSince[shard.Value] = false;
+            _awaitsCheckpoint[shard.Value] = false;
             if (clearsReplay)
                 _replayFrom[shard.Value] = null;
         }

@@ -102,6 +102,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
         files.Disk.CreateDirectory(files.DirectoryOf(shard));
         CheckpointInfo? info = LoadState();
+        files.Loaded(shard);
         IStoredLog log = wal.Log(shard);
         bool heldMore = files.NeedsRepair(shard) || log.FirstIndex > LogIndex.Zero.Next || recovered.VoteFloor is not null;
         if (info is null && heldMore)

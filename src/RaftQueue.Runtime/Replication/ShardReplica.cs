@@ -63,6 +63,8 @@ internal sealed class ShardReplica
         _oversizedFile = new OversizedFileWatch(apply.Link);
     }
 
+    public required CheckpointFiles Files { private get; init; }
+
     public ReplicaLoop Loop { get; }
 
     public ShardId Shard { get; }
@@ -223,11 +225,18 @@ internal sealed class ShardReplica
         Raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
         _applyHangs = stuckSince != 0 && nowMicroseconds - stuckSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         Raft.IsUnfit = _node.IsDiskFull || Raft.IsApplyStalled;
-        Raft.WantsCheckpoint = _oversizedFile.WantsCheckpoint();
+        Raft.WantsCheckpoint = _oversizedFile.WantsCheckpoint() || CanReplaceCorruptCheckpoint();
         SetVotersFull(!Raft.HasCapacity);
         if (Raft.Role == Role.Leader)
             _duties.Sweep(nowMicroseconds);
     }
+
+    /// <summary>
+    /// Returns whether this node has rebuilt its state from the log but has not replaced its corrupt checkpoint yet. An idle
+    /// cluster would not take another checkpoint unless a node requests one.
+    /// </summary>
+    private bool CanReplaceCorruptCheckpoint() =>
+        Raft.CommitIndex > LogIndex.Zero && Link.AppliedIndex >= Raft.CommitIndex && Files.AwaitsCheckpoint(Shard);
 
     private void SetVotersFull(bool full)
     {

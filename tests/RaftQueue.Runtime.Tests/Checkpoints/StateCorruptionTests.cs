@@ -153,6 +153,33 @@ public sealed class StateCorruptionTests
         cluster.AwaitSameState();
     }
 
+    /// <summary>
+    /// A node that replays a long log skips the old checkpoint entries in it. An idle cluster takes no further checkpoint by
+    /// itself, so the node must request one to replace its corrupt checkpoint.
+    /// </summary>
+    [Fact]
+    public void ANodeThatRebuildsItsStateFromTheLogGetsANewCheckpointInAnIdleCluster()
+    {
+        var cluster = new SimulatedCluster(3, 1, seed: 68, options => options with { CheckpointLogMiB = 1 });
+        cluster.StartAll();
+        Load(cluster, 7);
+        for (int i = 0; i < 300; i++)
+            cluster.Enqueue(cluster.AwaitLeader(), "late", "1");
+        SimulatedNode victim = cluster.Nodes.Find(node => node != cluster.AwaitLeader())!;
+        cluster.Crash(victim, CrashMode.ProcessDeath);
+        Corrupt(victim, _ => true);
+
+        cluster.Start(victim);
+        cluster.RunUntil(() => victim.Node!.IsReady, "the node is back");
+        Assert.DoesNotContain("installed", cluster.History, StringComparison.Ordinal);
+        cluster.RunUntil(() => !victim.Disk.FileExists(Marker), "a new checkpoint has replaced the corrupt one", 30_000);
+        cluster.AwaitSameState();
+
+        LogIndex checkpoint = victim.Node!.Parts.Applies[0].Link.CheckpointIndex;
+        cluster.RunFor(20_000);
+        Assert.Equal(checkpoint, victim.Node!.Parts.Applies[0].Link.CheckpointIndex);
+    }
+
     [Fact]
     public void ANodeStartsWithAnyPageCorrupted()
     {

@@ -13,9 +13,11 @@ namespace RaftQueue.JobService;
 /// </summary>
 public sealed class ScheduleService(Node node)
 {
+    private const int MaxReconcileRounds = 32;
+
     /// <summary>
     /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so
-    /// that it never fires in both, and stays paused if it was.
+    /// that it does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
     /// </summary>
     /// <param name="name">A valid name.</param>
     /// <param name="queue">The queue that receives its jobs.</param>
@@ -31,11 +33,11 @@ public sealed class ScheduleService(Node node)
         CommandOutcome[] deleted = await DeleteAsync(name, others).ConfigureAwait(false);
         if (Array.Exists(deleted, static outcome => outcome.Kind != OutcomeKind.Applied))
             return new ShardOutcomes(deleted);
-        CommandOutcome put = await node.SubmitAsync(home, CommandType.PutSchedule, command).ConfigureAwait(false);
-        if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } || !Array.Exists(previous, IsPaused))
-            return new ShardOutcomes([put, .. deleted]);
-        CommandOutcome paused = await node.SubmitAsync(home, CommandType.PauseSchedule, Body(name, null)).ConfigureAwait(false);
-        return new ShardOutcomes([paused, .. deleted]);
+        bool isPaused = Array.Exists(previous, IsPaused);
+        CommandOutcome put = await PutInShardAsync(home, name, command, isPaused).ConfigureAwait(false);
+        if (IsOk(put) && others.Length > 0 && !await TryReconcileAsync(home, name, command, isPaused).ConfigureAwait(false))
+            put = CommandOutcome.Unknown(home);
+        return new ShardOutcomes([put, .. deleted]);
     }
 
     public async Task<ShardOutcomes> DeleteAsync(byte[] name) => new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
@@ -56,6 +58,51 @@ public sealed class ScheduleService(Node node)
     }
 
     public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => ReadAsync(name, node.Shards, consistency);
+
+    private async Task<CommandOutcome> PutInShardAsync(ShardId home, byte[] name, byte[] command, bool isPaused)
+    {
+        CommandOutcome put = await node.SubmitAsync(home, CommandType.PutSchedule, command).ConfigureAwait(false);
+        if (!IsOk(put) || !isPaused)
+            return put;
+        CommandOutcome paused = await node.SubmitAsync(home, CommandType.PauseSchedule, Body(name, null)).ConfigureAwait(false);
+        // A concurrent request may have deleted the schedule since the put.
+        return paused is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound } ? put : paused;
+    }
+
+    /// <summary>
+    /// Reads all shards until exactly one has the schedule, because concurrent requests can create it in different shards. All
+    /// requests keep the copy in the lowest shard, and put their own again if no copy is left. Returns false if a shard does not
+    /// respond or the requests keep interfering.
+    /// </summary>
+    /// <remarks>
+    /// The reads are not atomic, and a delete can be based on an outdated read. Every write is followed by another read, however,
+    /// so the request that writes last reads the final state and succeeds only if that state has exactly one copy.
+    /// </remarks>
+    private async Task<bool> TryReconcileAsync(ShardId home, byte[] name, byte[] command, bool isPaused)
+    {
+        for (int round = 0; round < MaxReconcileRounds; round++)
+        {
+            ReadOutcome[] reads = await ReadAsync(name, ReadConsistency.Linearizable).ConfigureAwait(false);
+            if (Array.Exists(reads, static read => !read.Decided))
+                return false;
+            ShardId[] holders = [.. node.Shards.Where((_, i) => reads[i].Found)];
+            if (holders.Length == 1)
+                return true;
+            CommandOutcome[] writes =
+                holders.Length == 0
+                    ? [await PutInShardAsync(home, name, command, isPaused).ConfigureAwait(false)]
+                    : await DeleteAsync(name, holders.Skip(1)).ConfigureAwait(false);
+            if (!Array.TrueForAll(writes, IsOkOrNotFound))
+                return false;
+        }
+
+        return false;
+    }
+
+    private static bool IsOk(CommandOutcome outcome) => outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
+
+    private static bool IsOkOrNotFound(CommandOutcome outcome) =>
+        outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.ScheduleNotFound };
 
     private static bool IsPaused(ReadOutcome read)
     {

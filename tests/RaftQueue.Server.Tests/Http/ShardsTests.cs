@@ -302,23 +302,37 @@ public sealed class ShardsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ConcurrentPutsToDifferentShardsLeaveExactlyOneSchedule()
+    {
+        string[] names = [.. Enumerable.Range(0, 8).Select(i => $"s{i}")];
+        foreach (string name in names)
+        {
+            Reply[] puts = await Task.WhenAll(Enumerable.Range(0, 2 * Shards).Select(i => PutScheduleAsync(name, i % Shards)));
+            Assert.All(puts, put => Assert.True(put.Status is 200 or 201, put.Text));
+        }
+
+        JsonArray all = (await _node.Http.GetReplyAsync("/v1/schedules")).Json["schedules"]!.AsArray();
+        Assert.Equal(names, all.Select(schedule => schedule!["name"]!.GetValue<string>()));
+    }
+
+    [Fact]
     public async Task APausedScheduleStaysPausedWhenItMovesToAnotherShard()
     {
-        Task<Reply> PutAsync(int shard) =>
-            _node.Http.SendAsync(
-                HttpMethod.Put,
-                "/v1/schedules/s",
-                Encoding.UTF8.GetBytes($$"""{"cron":"@yearly","queue":"{{QueueOf(shard)}}"}"""),
-                "application/json"
-            );
-
-        await PutAsync(0);
+        await PutScheduleAsync("s", 0);
         await _node.Http.PostAsync("/v1/schedules/s/pause", "{}");
-        Reply moved = await PutAsync(1);
+        Reply moved = await PutScheduleAsync("s", 1);
 
         Assert.Equal((200, true), (moved.Status, moved.Json["paused"]!.GetValue<bool>()));
         Assert.True((await _node.Http.GetReplyAsync("/v1/schedules/s")).Json["paused"]!.GetValue<bool>());
     }
+
+    private Task<Reply> PutScheduleAsync(string name, int shard) =>
+        _node.Http.SendAsync(
+            HttpMethod.Put,
+            $"/v1/schedules/{name}",
+            Encoding.UTF8.GetBytes($$"""{"cron":"@yearly","queue":"{{QueueOf(shard)}}"}"""),
+            "application/json"
+        );
 
     private static string QueueOf(int shard, string prefix = "q")
     {

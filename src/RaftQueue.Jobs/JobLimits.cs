@@ -103,12 +103,6 @@ public static class JobLimits
     /// <summary>The maximum number of unconfirmed messages that a leader sends to other shards.</summary>
     public const int MaxMessagesInFlight = 512;
 
-    /// <summary>
-    /// The number of recent messages from each other shard that a shard remembers in order to detect duplicates. It covers one
-    /// in-flight batch of dead letters and one of other messages.
-    /// </summary>
-    public const int ReceiptsPerShard = 2 * MaxMessagesInFlight;
-
     /// <summary>The maximum number of timers that one entry fires.</summary>
     public const int TimersPerEntry = 1_000;
 }

@@ -17,7 +17,7 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        if (predecessor is { } before && !_receipts.ContainsKey(before))
+        if (predecessor is { } before && !_receipts.ContainsKey(before) && !IsConfirmed(before))
             return Head(ResultCode.WrongState);
         string reference = InsertMoved(move);
         if (key is { } given)

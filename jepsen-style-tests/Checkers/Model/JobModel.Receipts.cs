@@ -10,22 +10,31 @@ public sealed partial class JobModel
 {
     private readonly Dictionary<Int128, string> _receipts = [];
 
-    /// <summary>Whether any message from another shard has taken effect.</summary>
-    public bool HasReceipts => _receipts.Count > 0;
+    // The ranges of message keys, excluding both ends, whose delivery the sender is known to have confirmed.
+    private readonly HashSet<(Int128 After, Int128 Before)> _confirmed = [];
+
+    /// <summary>Whether any message from another shard has arrived.</summary>
+    public bool HasReceipts => _confirmed.Count > 0;
 
     /// <summary>
-    /// If a message from another shard with this idempotency key has already taken effect, returns its recorded result. Otherwise
-    /// returns null.
+    /// Returns the response to a repeated message from another shard, or null if the message has not taken effect yet. Once the
+    /// sender is known to have confirmed a message, its result is available only until its idempotency key expires.
     /// </summary>
-    public string? ReplayMessage(Int128 key)
+    /// <param name="key">The message's idempotency key.</param>
+    /// <param name="previousKey">The key of the sender's previous unconfirmed message, or of number 0 if there is none.</param>
+    public string? ReplayMessage(Int128 key, Int128 previousKey)
     {
-        Last = new ModelEffect { Replayed = _receipts.TryGetValue(key, out string? replay) };
+        Last = new ModelEffect();
+        if (IsConfirmed(key))
+            return TryRespondFromKey((key, key), out string known, finishes: true) ? known : Head(ResultCode.WrongState);
+        _confirmed.Add((previousKey, key));
+        Last.Replayed = _receipts.TryGetValue(key, out string? replay);
         return replay;
     }
 
     /// <summary>
     /// Returns the result of a message from another shard, and stores it if the message succeeded, so that a repeat gets the same
-    /// result. Unlike the real store, the model keeps these results forever.
+    /// result.
     /// </summary>
     public string KeepReceipt(Int128 key, string result)
     {
@@ -35,4 +44,6 @@ public sealed partial class JobModel
             _receipts.Add(key, ResultText.Head(ResultCode.Ok, true, Index) + result[accepted.Length..]);
         return result;
     }
+
+    private bool IsConfirmed(Int128 key) => _confirmed.Any(range => range.After < key && key < range.Before);
 }

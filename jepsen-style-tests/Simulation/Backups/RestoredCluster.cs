@@ -100,11 +100,14 @@ internal sealed class RestoredCluster : IDisposable
 
     /// <summary>
     /// Returns the log index at which the receiving shard applied a cross-shard message. The message is sent again, and the
-    /// response to the duplicate contains the index.
+    /// response to the duplicate contains the index. Returns zero if the receiver has discarded both the receipt and the
+    /// idempotency key, because the key of a message that was applied after the restore has not expired yet.
     /// </summary>
     private LogIndex EffectIndex(ShardMessage message, string name)
     {
         CommandOutcome outcome = Submit(message.To, message.Type, message.Body);
+        if (outcome.Code == ResultCode.WrongState)
+            return LogIndex.Zero;
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         Require.That(result.Replayed, $"P17: {name}: shard {message.To} does not remember {message.Type} {message.From}");
         return result.Index;

@@ -14,6 +14,12 @@ public ref struct CommandEnvelope
     public ReadOnlySpan<byte> ScopedKey;
     public ReadOnlySpan<byte> BodyHash;
 
+    /// <summary>
+    /// In a message between shards, the number of the sender's previous unconfirmed message to the same shard, or 0 if there is
+    /// none. Null in all other commands.
+    /// </summary>
+    public ulong? PreviousMessage;
+
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
     /// <summary>Starts a command body with the given number of fields, and writes this envelope as its first field.</summary>
@@ -26,9 +32,11 @@ public ref struct CommandEnvelope
             return;
         }
 
-        writer.WriteArrayHeader(2);
+        writer.WriteArrayHeader(PreviousMessage is null ? 2 : 3);
         writer.WriteBinary(ScopedKey);
         writer.WriteBinary(BodyHash);
+        if (PreviousMessage is { } previous)
+            writer.WriteUInt64(previous);
     }
 
     /// <summary>
@@ -51,7 +59,7 @@ public ref struct CommandEnvelope
     /// Reads only the envelope at the start of a command body, which holds the hashes of the idempotency key and of the request,
     /// if there is a key.
     /// </summary>
-    internal static bool TryRead(ReadOnlySpan<byte> body, out CommandEnvelope envelope)
+    public static bool TryRead(ReadOnlySpan<byte> body, out CommandEnvelope envelope)
     {
         var reader = new MessagePackReader(body);
         envelope = default;
@@ -61,13 +69,19 @@ public ref struct CommandEnvelope
     private static bool TryRead(scoped ref MessagePackReader reader, out CommandEnvelope envelope)
     {
         envelope = default;
-        return reader.TryReadNil()
-            || (
-                reader.TryReadArray(2)
-                && reader.TryReadBinary(out envelope.ScopedKey)
-                && envelope.ScopedKey.Length == HashBytes
-                && reader.TryReadBinary(out envelope.BodyHash)
-                && envelope.BodyHash.Length == HashBytes
-            );
+        if (reader.TryReadNil())
+            return true;
+        bool hasHashes =
+            reader.TryReadArrayHeader(out int fields)
+            && reader.TryReadBinary(out envelope.ScopedKey)
+            && envelope.ScopedKey.Length == HashBytes
+            && reader.TryReadBinary(out envelope.BodyHash)
+            && envelope.BodyHash.Length == HashBytes;
+        if (!hasHashes || fields == 2)
+            return hasHashes;
+        if (fields != 3 || !reader.TryReadUInt64(out ulong previous))
+            return false;
+        envelope.PreviousMessage = previous;
+        return true;
     }
 }

@@ -171,10 +171,14 @@ public sealed partial class JobStore
     {
         if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope))
             return ResultCode.InvalidCommand;
+        bool isConfirmed = type.IsShardMessage() && !_state.Receipts.TryAdmit(envelope);
         if (type.IsShardMessage() && TryReplayMessage(envelope))
             return ResultCode.Ok;
         if (IsDecidedByKey(type, envelope, out ResultCode code))
             return code;
+        // The sender has already recorded this message's result, so only a deposed leader waits for the response.
+        if (isConfirmed)
+            return ResultCode.WrongState;
         _leases.Key = type == CommandType.Lease && envelope.HasKey ? _idempotency.Reserve() : 0;
         code = type switch
         {

@@ -62,8 +62,7 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
     {
         if (!MovedJobCommand.TryRead(body, out MovedJobCommand moved))
             return ResultCode.InvalidCommand;
-        var predecessor = new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey };
-        if (predecessor.HasKey && !_state.Receipts.TryFind(predecessor, out _, out _))
+        if (!moved.PredecessorKey.IsEmpty && !_state.Receipts.WasApplied(moved.PredecessorKey))
             return ResultCode.WrongState;
         JobId id = CreateMovedJob(moved);
         if (_entry.NeedsResult)

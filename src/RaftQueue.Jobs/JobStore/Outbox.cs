@@ -19,18 +19,18 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
     /// <summary>
-    /// Returns the undelivered messages to other shards, oldest first. An unconfirmed message is thus resent before newer ones
-    /// can push it out of the receiver's record for detecting duplicates (<see cref="Receipts"/>). Must be enumerated before the
-    /// next log entry is applied.
+    /// Returns the undelivered messages to other shards, oldest first. Each names the previous one to the same shard, which lets
+    /// the receiver discard the <see cref="Receipts"/> in between. Must be enumerated before the next log entry is applied.
     /// </summary>
     public IEnumerable<ShardMessage> Messages()
     {
         _pages.BeginStep();
         if (!HasMessages)
             yield break;
+        ulong[] lastMessages = new ulong[_state.Settings.Shards];
         ulong[] lastMoves = new ulong[_state.Settings.Shards];
         for (TreeEntry timer = default; _timers.TryNextMessage(ref timer); )
-            yield return MessageOf(timer.Value, lastMoves);
+            yield return MessageOf(timer.Value, lastMessages, lastMoves);
     }
 
     public ResultCode ApplyDelivered(ReadOnlySpan<byte> body)
@@ -78,9 +78,9 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
     /// Builds the message to another shard that is stored in <paramref name="slot"/>. Messages are sent concurrently and can be
     /// lost or reordered, so a message that moves a job identifies the previous undelivered move to the same shard, which lets
     /// the receiver preserve their order. <paramref name="lastMoves"/> holds the number of the latest such message for each
-    /// target shard.
+    /// target shard, and <paramref name="lastMessages"/> that of the latest message of any type.
     /// </summary>
-    private ShardMessage MessageOf(long slot, ulong[] lastMoves)
+    private ShardMessage MessageOf(long slot, ulong[] lastMessages, ulong[] lastMoves)
     {
         (ulong number, ShardId to, CommandType type, byte[] content) = _state.Messages.Read(slot);
         if (type == CommandType.DeadLetter)
@@ -93,6 +93,8 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
         CommandEnvelope envelope = Receipts.KeyOf(number, _state.Shard);
+        envelope.PreviousMessage = lastMessages[to.Value];
+        lastMessages[to.Value] = number;
         envelope.WriteStart(writer, FieldCountOf(type));
         writer.WriteRaw(content);
         if (type == CommandType.MovedJob)

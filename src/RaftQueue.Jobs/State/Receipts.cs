@@ -8,26 +8,20 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// Deduplicates messages between shards by storing the results of the last <see cref="JobLimits.ReceiptsPerShard"/> messages from
-/// each sender. Unlike idempotency keys, receipts do not expire with time. A sender has fewer unconfirmed messages in flight than
-/// that, so a message that it repeats after an outage of any length is still recognized.
+/// Deduplicates messages between shards, however late they are repeated. A receipt stores a message's result until the sender
+/// has confirmed the delivery. Each message names the previous unconfirmed one to the same shard, so every number between the two
+/// is confirmed. The receipts in that range are discarded, and only the range is remembered.
 /// </summary>
+/// <remarks>
+/// A sender only sends its oldest <see cref="JobLimits.MaxMessagesInFlight"/> unconfirmed messages. Once such a batch has
+/// arrived, no receipt is left for a confirmed message that precedes the end of the batch, even if a message keeps failing.
+/// </remarks>
 internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 {
-    private const int ByKeyField = RecordSlab.HeaderSize;
-    private const int ByAgeField = ByKeyField + OrderedTree.HeaderSize;
-    private const int CounterField = ByAgeField + OrderedTree.HeaderSize;
-
-    private readonly PageHeader _header = new(pages, PageNumber.Root, header, CounterField + sizeof(long));
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
 
-    // Finds the stored result (receipt) of a message from another shard. Each entry is (sender shard << 32, message number, slot
-    // of the receipt).
-    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + ByKeyField);
-
-    // The receipts (stored results of messages from other shards), ordered by age for each sender. Each entry is (sender shard,
-    // arrival order, receipt slot).
-    private readonly OrderedTree _byAge = new(pages, PageNumber.Root, header + ByAgeField);
+    // Each entry is (sender shard << 32, message number, slot of the receipt). The confirmed ranges of a sender never overlap.
+    private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + RecordSlab.HeaderSize);
 
     /// <summary>
     /// Builds the idempotency key of a message between shards from the message's number (8 bytes), four zero bytes and the
@@ -41,17 +35,52 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return new CommandEnvelope { ScopedKey = key, BodyHash = key };
     }
 
-    /// <summary>Returns whether the message has already been applied, and if so, its log index and encoded result.</summary>
+    /// <summary>
+    /// Records the range of numbers that an arriving message reports as confirmed, and discards the receipts in that range.
+    /// Returns false, and changes nothing, if the message itself is known to be confirmed.
+    /// </summary>
+    public bool TryAdmit(in CommandEnvelope envelope)
+    {
+        if (envelope.PreviousMessage is not { } previous || !TryParse(envelope.ScopedKey, out TreeEntry key))
+            return true;
+        bool isKnown = TryLocate(key, out TreeEntry entry, out Record record);
+        if (isKnown && entry.Sequence != key.Sequence)
+            return false;
+        if (!isKnown)
+        {
+            entry = key with { Value = _slab.Allocate() };
+            record = new Record { ConfirmedAfter = key.Sequence, Result = BlobRef.None };
+            _byKey.Insert(entry);
+        }
+
+        TreeEntry start = key with { Sequence = (long)Math.Min(previous, (ulong)key.Sequence), Value = TreeEntry.MaxValue };
+        record.ConfirmedAfter = Math.Min(record.ConfirmedAfter, start.Sequence);
+        while (_byKey.TryNext(start, out TreeEntry confirmed) && confirmed.IsBefore(entry))
+        {
+            var discarded = _slab.Read<Record>(confirmed.Value);
+            record.ConfirmedAfter = Math.Min(record.ConfirmedAfter, discarded.ConfirmedAfter);
+            _byKey.Remove(confirmed);
+            if (!discarded.Result.IsNone)
+                blobs.Free(discarded.Result);
+            _slab.Free(confirmed.Value);
+        }
+
+        _slab.Write(entry.Value, record);
+        return true;
+    }
+
+    /// <summary>Returns whether the message with this key has been applied, even if its receipt was discarded.</summary>
+    public bool WasApplied(ReadOnlySpan<byte> messageKey) =>
+        TryParse(messageKey, out TreeEntry key)
+        && TryLocate(key, out TreeEntry entry, out Record record)
+        && (entry.Sequence != key.Sequence || record.Index != 0);
+
+    /// <summary>Returns whether the message's result is stored, and if so, its log index and the encoded result.</summary>
     public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
     {
         (index, result) = (default, []);
-        if (
-            !TryParse(envelope, out TreeEntry key)
-            || !_byKey.TryNext(key, out TreeEntry found)
-            || found with { Value = 0 } != key
-        )
+        if (!TryRead(envelope, out _, out Record record) || record.Index == 0)
             return false;
-        var record = _slab.Read<Record>(found.Value);
         index = new LogIndex(record.Index);
         if (record.Result.IsNone)
             return true;
@@ -60,52 +89,47 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         return true;
     }
 
-    /// <summary>
-    /// Records the result of a message from another shard, so that a duplicate can be recognized. The message must not have been
-    /// recorded before. If too many messages from that shard are recorded, the oldest is evicted.
-    /// </summary>
+    /// <summary>Stores the result of a message that <see cref="TryAdmit"/> has admitted, for replay to duplicates.</summary>
     public void Add(in CommandEnvelope envelope, LogIndex index, ReadOnlySpan<byte> result)
     {
-        if (!TryParse(envelope, out TreeEntry key))
+        if (!TryRead(envelope, out long slot, out Record record))
             return;
-        long slot = _slab.Allocate();
-        BlobRef blob = result.IsEmpty ? BlobRef.None : blobs.Write(result);
-        _slab.Write(
-            slot,
-            new Record
-            {
-                Time = key.Time,
-                Sequence = key.Sequence,
-                Index = index.Value,
-                Result = blob,
-            }
-        );
-        Invariant.That(_byKey.Insert(key with { Value = slot }), "a message has one receipt");
-        var start = new TreeEntry(key.Time >> 32, 0, 0);
-        _byAge.Insert(start with { Sequence = _header.AddToInt64(CounterField, 1), Value = slot });
-        if (_byAge.CountBetween(start, start with { Time = start.Time + 1 }, int.MaxValue) <= JobLimits.ReceiptsPerShard)
-            return;
+        Invariant.That(record.Index == 0, "a message is applied once");
+        record.Index = index.Value;
+        record.Result = result.IsEmpty ? BlobRef.None : blobs.Write(result);
+        _slab.Write(slot, record);
+    }
 
-        _byAge.TryNext(start, out TreeEntry oldest);
-        var evicted = _slab.Read<Record>(oldest.Value);
-        _byAge.Remove(oldest);
-        _byKey.Remove(new TreeEntry(evicted.Time, evicted.Sequence, oldest.Value));
-        if (!evicted.Result.IsNone)
-            blobs.Free(evicted.Result);
-        _slab.Free(oldest.Value);
+    /// <summary>Reads the message's own receipt. Returns false if it has none.</summary>
+    private bool TryRead(in CommandEnvelope envelope, out long slot, out Record record)
+    {
+        (slot, record) = (0, default);
+        if (envelope.PreviousMessage is null || !TryParse(envelope.ScopedKey, out TreeEntry key))
+            return false;
+        bool isKnown = TryLocate(key, out TreeEntry entry, out record);
+        slot = entry.Value;
+        return isKnown && entry.Sequence == key.Sequence;
+    }
+
+    /// <summary>Finds the message's own receipt, or the later receipt whose confirmed range contains the message.</summary>
+    private bool TryLocate(in TreeEntry key, out TreeEntry entry, out Record record)
+    {
+        record = default;
+        if (!_byKey.TryNext(key, out entry) || entry.Time != key.Time)
+            return false;
+        record = _slab.Read<Record>(entry.Value);
+        return entry.Sequence == key.Sequence || record.ConfirmedAfter < key.Sequence;
     }
 
     /// <summary>
     /// Extracts the key under which a message from another shard is recorded as received, which consists of its sender and
-    /// message number. Returns false for an envelope that <see cref="KeyOf"/> did not create.
+    /// message number. Returns false for a key that <see cref="KeyOf"/> did not create.
     /// </summary>
-    private static bool TryParse(in CommandEnvelope envelope, out TreeEntry key)
+    private static bool TryParse(ReadOnlySpan<byte> messageKey, out TreeEntry key)
     {
         key = default;
-        if (!envelope.HasKey || !envelope.ScopedKey.SequenceEqual(envelope.BodyHash))
-            return false;
-        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey);
-        ulong shiftedSender = BinaryPrimitives.ReadUInt64LittleEndian(envelope.ScopedKey[sizeof(ulong)..]);
+        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(messageKey);
+        ulong shiftedSender = BinaryPrimitives.ReadUInt64LittleEndian(messageKey[sizeof(ulong)..]);
         if (number > TreeEntry.MaxSequence || shiftedSender > TreeEntry.MaxTime)
             return false;
         key = new TreeEntry((long)shiftedSender, (long)number, 0);
@@ -118,8 +142,10 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {
-        public long Time;
-        public long Sequence;
+        /// <summary>The sender has confirmed every message after this number and before the receipt's own.</summary>
+        public long ConfirmedAfter;
+
+        /// <summary>The index of the log entry that applied the message, or 0 if it has only been rejected so far.</summary>
         public long Index;
         public BlobRef Result;
     }

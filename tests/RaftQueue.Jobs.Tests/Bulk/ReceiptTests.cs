@@ -8,6 +8,7 @@ namespace RaftQueue.Jobs.Tests.Bulk;
 public sealed class ReceiptTests : IDisposable
 {
     private const long OutageMs = 86_400_000;
+    private const int ManyMessages = (2 * JobLimits.MaxMessagesInFlight) + 10;
 
     private static readonly string Source = BulkShard.QueueOf(0, "source");
     private static readonly string Target = BulkShard.QueueOf(1, "target");
@@ -51,16 +52,83 @@ public sealed class ReceiptTests : IDisposable
     }
 
     [Fact]
-    public void OnlyTheNewestReceiptsAreKept()
+    public void ADuplicateFromADeposedLeaderHasNoEffectAfterManyNewerMessages()
     {
-        _sender.EnqueueMany(Source, 1_025);
+        _sender.EnqueueMany(Source, ManyMessages);
         _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);
         _sender.FinishOperations();
-        List<ShardMessage> messages = [.. _sender.Store.Messages()];
-        foreach (ShardMessage message in messages)
-            _receiver.Run(message.Type, message.Body);
+        ShardMessage[] suspended = NextBatch();
+        while (_sender.Store.HasMessages)
+            Array.ForEach(NextBatch(), Deliver);
+
         _receiver.Advance(OutageMs);
-        Assert.StartsWith("Ok replayed", _receiver.Run(CommandType.MovedJob, messages[1].Body), StringComparison.Ordinal);
-        Assert.StartsWith("Ok at", _receiver.Run(CommandType.MovedJob, messages[0].Body), StringComparison.Ordinal);
+        _receiver.Replica.Reopen();
+        foreach (ShardMessage message in suspended)
+            _receiver.Run(message.Type, message.Body);
+        Assert.Equal(ManyMessages, _receiver.Store.JobCount);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void AMessageThatKeepsFailingTakesEffectOnceAndDoesNotDelayNewerOnes(bool hasArrived)
+    {
+        SendFollowUps(ManyMessages);
+        ShardMessage[] all = [.. _sender.Store.Messages()];
+        if (hasArrived)
+            _receiver.Run(all[0].Type, all[0].Body);
+        while (NextBatch() is [_, _, ..] batch)
+            Array.ForEach(batch[1..], Deliver);
+
+        _receiver.Advance(OutageMs);
+        Deliver(Assert.Single(NextBatch()));
+        Assert.Equal(ManyMessages, _receiver.Store.JobCount);
+        Assert.InRange(CountReceipts(all), 1, JobLimits.MaxMessagesInFlight);
+        Assert.Equal(ManyMessages, _receiver.Store.JobCount);
+    }
+
+    [Fact]
+    public void ReceiptsDoNotAccumulateWhenEveryMessageIsConfirmedLate()
+    {
+        var all = new List<ShardMessage>();
+        for (int i = 0; i < 20; i++)
+        {
+            SendFollowUps(1);
+            ShardMessage[] batch = NextBatch();
+            Array.ForEach(batch[..^1], Deliver);
+            _receiver.Run(batch[^1].Type, batch[^1].Body);
+            all.Add(batch[^1]);
+        }
+
+        Assert.Equal(2, CountReceipts(all));
+        Assert.Equal(all.Count, _receiver.Store.JobCount);
+    }
+
+    private void SendFollowUps(int count)
+    {
+        _sender.EnqueueMany(Source, count);
+        for (int i = 0; i < count; i++)
+            _sender.Run(
+                CommandType.Ack,
+                Bodies.Ack(_sender.Lease(Source), followUps: [new ModelFollowUp(Target, new PlainJob())])
+            );
+    }
+
+    private ShardMessage[] NextBatch() => [.. _sender.Store.Messages().Take(JobLimits.MaxMessagesInFlight)];
+
+    private void Deliver(ShardMessage message)
+    {
+        Assert.StartsWith("Ok", _receiver.Run(message.Type, message.Body), StringComparison.Ordinal);
+        byte[] confirmation = Bodies.Delivered(message.From, _receiver.Ids is [var copy] ? copy : null);
+        Assert.StartsWith("Ok", _sender.Run(CommandType.Delivered, confirmation), StringComparison.Ordinal);
+    }
+
+    /// <summary>Repeats the messages after their idempotency keys have expired, and counts the replayed results.</summary>
+    private int CountReceipts(IEnumerable<ShardMessage> messages)
+    {
+        _receiver.Advance(OutageMs);
+        return messages.Count(message =>
+            _receiver.Run(message.Type, message.Body).StartsWith("Ok replayed", StringComparison.Ordinal)
+        );
     }
 }

@@ -36,6 +36,7 @@ public sealed partial class ModelRun : IDisposable
     };
 
     private readonly Replica _local;
+    private readonly List<Action> _deliveries = [];
     private readonly Replica _follower;
     private readonly CheckpointFile _localFile = NewFile();
     private readonly CheckpointFile _followerFile = NewFile();
@@ -294,6 +295,7 @@ public sealed partial class ModelRun : IDisposable
         if (moves.Length == 0)
             return;
         ShardMessage move = choices.Of(moves);
+        ulong previous = moves.TakeWhile(other => other != move).LastOrDefault(other => other.To == move.To)?.From.Sequence ?? 0;
         if (move.Type == CommandType.MovedJob && choices.OneIn(2))
         {
             ModelMove moved = _model.Sent.Single(message => message.Number == move.From.Sequence).Moved!.Value.Move;
@@ -304,7 +306,7 @@ public sealed partial class ModelRun : IDisposable
                 .. moves.TakeWhile(other => other.From != move.From).Where(other => other.Type == move.Type),
             ];
             Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
-            AddMessage(move, key, () => _model.ReceiveMoved(moved, (key, key), predecessor));
+            AddMessage(choices, move, previous, () => _model.ReceiveMoved(moved, (key, key), predecessor));
             return;
         }
 
@@ -320,11 +322,23 @@ public sealed partial class ModelRun : IDisposable
 
         ModelDeadLetter letter = pending.Single(message => message.Number == move.From.Sequence).Dead!.Value.Letter;
         Int128 letterKey = (Int128)move.From.Sequence - 1;
-        AddMessage(move, letterKey, () => _model.DeadLetter(letter, (letterKey, letterKey)));
+        AddMessage(choices, move, previous, () => _model.DeadLetter(letter, (letterKey, letterKey)));
     }
 
-    private void AddMessage(ShardMessage message, Int128 key, Func<string> apply) =>
-        Add(message.Type, message.Body, () => _model.ReplayMessage(key) ?? _model.KeepReceipt(key, apply()));
+    /// <summary>Delivers a message, sometimes followed by a copy of an earlier one, as a deposed leader would send it.</summary>
+    private void AddMessage(Choices choices, ShardMessage message, ulong previous, Func<string> apply)
+    {
+        Int128 key = (Int128)message.From.Sequence - 1;
+        void Deliver() =>
+            Add(message.Type, message.Body, () =>
+                _model.ReplayMessage(key, (Int128)previous - 1) ?? _model.KeepReceipt(key, apply())
+            );
+
+        Deliver();
+        if (_deliveries.Count > 0 && choices.OneIn(2))
+            _deliveries[choices.Below(_deliveries.Count)]();
+        _deliveries.Add(Deliver);
+    }
 
     private void Pause(Choices choices)
     {

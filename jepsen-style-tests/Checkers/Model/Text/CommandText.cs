@@ -16,12 +16,15 @@ internal static class CommandText
         var type = (CommandType)frame.Type;
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
-        var envelope = new MessagePackReader(frame.Body);
-        if (!type.IsShardMessage() || !envelope.TryReadArrayHeader(out _) || !envelope.TryReadArrayHeader(out _))
+        if (
+            !type.IsShardMessage()
+            || !CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope)
+            || envelope.PreviousMessage is not { } previous
+        )
             return Execute(model, frame);
-        Require.Readable(envelope.TryReadBinary(out ReadOnlySpan<byte> key));
-        Int128 message = BitConverter.ToInt128(key);
-        return model.ReplayMessage(message) ?? model.KeepReceipt(message, Execute(model, frame));
+        // The low 64 bits of a message's key are its number.
+        Int128 key = BitConverter.ToInt128(envelope.ScopedKey);
+        return model.ReplayMessage(key, key - (ulong)key + previous) ?? model.KeepReceipt(key, Execute(model, frame));
     }
 
     private static string Execute(JobModel model, in CommandFrame frame)

@@ -58,6 +58,36 @@ public sealed class ScheduleTests : IDisposable
         Assert.Equal(2, _fired.Count);
     }
 
+    [Fact]
+    public void WithOverlapSkipAReplacedJobThatIsOlderThanTheScheduleCounts()
+    {
+        var job = new PlainJob
+        {
+            Key = "k",
+            Until = UniqueUntil.Leased,
+            OnConflict = ConflictChoice.Replace,
+        };
+        JobId holder = _shard.Enqueue("a", job)[0];
+        Put(
+            new PlainSchedule
+            {
+                EveryMs = Minute,
+                SkipsOverlap = true,
+                Job = job,
+            }
+        );
+        ProposeTimes(Start, Times(1, 16, Minute));
+        Advance(Minute);
+        Assert.Equal("s", _shard.Replica.Snapshot(holder)!.Schedule);
+        List<LeaseToken> lease = _shard.Lease("a", leaseMs: 100 * Minute);
+        _shard.Replica.Reopen();
+        Advance(Minute);
+        Assert.Empty(_fired);
+        _shard.Run(CommandType.Ack, Bodies.Ack(lease));
+        Advance(Minute);
+        Assert.Single(_fired);
+    }
+
     /// <summary>
     /// Any unfinished job of the schedule prevents the next fire, not only the newest one. That includes jobs that were triggered
     /// manually, fired before <c>overlap: skip</c> was set, or retried.

@@ -189,7 +189,12 @@ public sealed class RunRecord
     /// <param name="end">The final state in which the job was seen or was left by a call.</param>
     /// <param name="after">The index at which the job was in that state.</param>
     /// <param name="through">The last index to consider.</param>
-    public bool MayHaveBeenRevived(JobId job, JobState end, LogIndex after, LogIndex through)
+    public bool MayHaveBeenRevived(JobId job, JobState end, LogIndex after, LogIndex through) =>
+        MayHaveBeenRetriedDirectly(job, end, after, through)
+        || (end != JobState.Succeeded && MayFollowRetriedDependency(job.Key()));
+
+    /// <summary>Like <see cref="MayHaveBeenRevived"/>, but ignores retries of the job's dependencies.</summary>
+    public bool MayHaveBeenRetriedDirectly(JobId job, JobState end, LogIndex after, LogIndex through)
     {
         bool isManualRetry = CallsByJob[job.Key()]
             .Any(call =>
@@ -200,10 +205,8 @@ public sealed class RunRecord
         IEnumerable<Operation> bulkRetries = BulkChangesAffecting(BulkAction.Retry, job);
         if (end == JobState.Dead)
             bulkRetries = bulkRetries.Concat(QueueOperationsAffecting(OperationKind.Redrive, job));
-        return (
-                bulkRetries.Any(call => call.IsOpen || call.Index <= through)
-                && MayHaveBeenProcessed(BulkAction.Retry, job, after, through)
-            ) || MayFollowRetriedDependency(job.Key());
+        return bulkRetries.Any(call => call.IsOpen || call.Index <= through)
+            && MayHaveBeenProcessed(BulkAction.Retry, job, after, through);
     }
 
     /// <summary>Returns the dependencies that accepted requests set on the job.</summary>

@@ -7,8 +7,8 @@ namespace RaftQueue.Checkers;
 /// <summary>
 /// Checks property P16: a bulk operation (purge, redrive or bulk change) processes jobs in enqueue order, and moved jobs arrive
 /// in that order in any shard. How long an operation takes does not depend on the size of other operations. After a bulk cancel
-/// is accepted, no client gets a new lease of a job that matched, unless the job was retried since. Needs the log, which shows
-/// when an operation was accepted and what matched then.
+/// is accepted, no client gets a new lease of a job that matched, unless that job itself was retried since. Needs the log, which
+/// shows when an operation was accepted and what matched then.
 /// </summary>
 public static class BulkChecker
 {
@@ -93,7 +93,12 @@ public static class BulkChecker
             {
                 if (grant.Fence <= cancel.FenceBefore)
                     continue;
-                bool isRetried = record.MayHaveBeenRevived(job, JobState.Dead, new LogIndex(cancel.AcceptedAt), lease.Index);
+                bool isRetried = record.MayHaveBeenRetriedDirectly(
+                    job,
+                    JobState.Dead,
+                    new LogIndex(cancel.AcceptedAt),
+                    lease.Index
+                );
                 Require.That(isRetried, $"P16: {grant} in {lease}, although {NameOf(cancel)} matched the job");
             }
         }

@@ -29,7 +29,7 @@ public sealed partial class JobModel
     private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
         job.Sequence <= operation.Through
         && (operation.Queue ?? job.Queue) == job.Queue
-        && (operation.IsPurge ? state != JobState.Leased : AppliesTo(operation.Action, state))
+        && (operation.IsPurge ? state != JobState.Leased : AppliesTo(operation.Action, job, state))
         && operation.Filter.MatchesSummary(job, state)
         && operation.Filter.MatchesDetails(job);
 
@@ -85,12 +85,13 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether an action applies to jobs in a state: cancel to unfinished jobs, retry to dead and cancelled jobs, delete
-    /// to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
+    /// Returns whether an action applies to a job in a state: cancel to unfinished jobs and those that a dependency cancelled,
+    /// retry to dead and cancelled jobs, delete to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
     /// </summary>
-    private static bool AppliesTo(BulkAction action, JobState state) =>
+    private static bool AppliesTo(BulkAction action, ModelJob job, JobState state) =>
         action switch
         {
+            BulkAction.Cancel when state == JobState.Cancelled => job.EndedByDependency,
             BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
             BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
             BulkAction.Move => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Dead,
@@ -100,9 +101,9 @@ public sealed partial class JobModel
     private bool TryChange(ModelOperation operation, ModelJob job)
     {
         if (operation.Action == BulkAction.Cancel)
-            return !job.State.IsFinished() && TryCancel(job);
+            return AppliesTo(BulkAction.Cancel, job, job.State) && TryCancel(job);
         if (operation.Action == BulkAction.Move)
-            return AppliesTo(BulkAction.Move, job.State) && TryMove(operation, job);
+            return AppliesTo(BulkAction.Move, job, job.State) && TryMove(operation, job);
         if (!operation.IsPurge && !Matches(operation, job, job.State))
             return false;
         if (operation.Action == BulkAction.Retry)
@@ -116,10 +117,19 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Cancels a job, or requests cancellation if it is leased. Returns false if cancellation had already been requested.
+    /// Cancels a job, requests cancellation if it is leased, or confirms a cancellation that a dependency caused. Returns false
+    /// if cancellation had already been requested.
     /// </summary>
     private bool TryCancel(ModelJob job)
     {
+        if (job.State == JobState.Cancelled)
+        {
+            if (!job.EndedByDependency)
+                return false;
+            (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
+            return true;
+        }
+
         if (job.State != JobState.Leased)
         {
             Finish(job, JobState.Cancelled, JobReason.None);

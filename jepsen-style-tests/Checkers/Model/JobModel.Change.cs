@@ -41,6 +41,8 @@ public sealed partial class JobModel
             ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags))
             job.Spec = job.Spec with { Tags = (string[]?)job.Queue.Settings.Complete(given.Content)["tags"] };
+        if (fields.HasFlag(ChangedFields.Priority))
+            job.Given = job.Given with { Priority = given.Priority };
         int priority = fields.HasFlag(ChangedFields.Priority)
             ? (int)(given.Priority ?? job.Queue.Settings.Default("priority") ?? 0)
             : job.Priority;

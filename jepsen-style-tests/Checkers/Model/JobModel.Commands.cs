@@ -186,10 +186,7 @@ public sealed partial class JobModel
             return Head(ResultCode.VersionMismatch);
         if (job.State is JobState.Succeeded or JobState.Dead)
             return Head(ResultCode.WrongState);
-        if (job.State != JobState.Cancelled)
-            TryCancel(job);
-        else if (job.EndedByDependency)
-            (job.Reason, job.Version) = (JobReason.None, job.Version + 1);
+        TryCancel(job);
         string answer = Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]), isRepeatable: true);
         TrimAfterFinish();
         return answer;
@@ -292,7 +289,7 @@ public sealed partial class JobModel
             LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
             CreatedAt = Now,
-            Schedule = _firing?.Name,
+            FiredBy = _firing,
             ScheduledFor = _firing is null ? null : _firedFor,
         };
         _jobs.Add(job.Sequence, job);
@@ -346,10 +343,12 @@ public sealed partial class JobModel
         holder.ContentType = ContentTypeOf(holder.Queue, spec);
         holder.Spec = holder.Spec with { Content = holder.Queue.Settings.Complete(spec.Content) };
         holder.Priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
+        holder.Given = holder.Given with { Priority = spec.Priority };
+        holder.FiredBy = _firing;
         holder.Version++;
         holder.ReplacedAt.Add(Index);
         holder.Retrying = false;
-        (holder.Schedule, holder.ScheduledFor) = (_firing?.Name, _firing is null ? null : _firedFor);
+        holder.ScheduledFor = _firing is null ? null : _firedFor;
         WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);
         holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
         OnJobChanged(holder);

@@ -89,8 +89,8 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Gives a group's next waiting job one of the group's concurrency slots, which makes the job ready. Returns false if no job
-    /// is waiting or the group has no free slot.
+    /// Gives a group's next waiting job one of the group's concurrency slots, which makes the job ready once it is due. Returns
+    /// false if no job is waiting or the group has no free slot.
     /// </summary>
     private bool AdmitFromGroup(ModelQueue queue, long number)
     {
@@ -99,7 +99,10 @@ public sealed partial class JobModel
         RemoveFromLists(next);
         TakeSlot(next);
         next.Version++;
-        AppendToReady(next);
+        if (next.RunAt > Now)
+            next.State = JobState.Scheduled;
+        else
+            AppendToReady(next);
         OnJobChanged(next);
         Coverage.Add("jobs unblocked by their group");
         return true;

@@ -37,8 +37,16 @@ public sealed partial class JobModel
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
             return false;
-        long runAt = job.State == JobState.Dead || job.HasGroupSlot ? Now : job.RunAt;
-        var move = new ModelMove(to, ViewText.Reference(job.Sequence, job.Queue.Name)!, job.Copy() with { RunAtMs = runAt });
+        long runAt = job.State == JobState.Dead ? Now : job.RunAt;
+        var move = new ModelMove(
+            to,
+            ViewText.Reference(job.Sequence, job.Queue.Name)!,
+            job.Copy() with
+            {
+                RunAtMs = runAt,
+            },
+            HasJoinedGroup: job.HasGroupSlot || job.GroupWaitPosition != 0
+        );
         if (!job.State.IsFinished())
             Finish(job, JobState.Cancelled, JobReason.None);
         job.TargetQueue = to;
@@ -61,6 +69,13 @@ public sealed partial class JobModel
         ModelQueue queue = Queue(move.Queue) ?? AddQueue(move.Queue);
         ModelJob created = CreateCopy(queue, move.Job);
         created.Origin = move.Origin;
+        if (move.HasJoinedGroup && created.Group is not null && created.RunAt > Now)
+        {
+            created.HasJoinedGroupEarly = true;
+            TryEnterGroup(created);
+            OnJobChanged(created);
+        }
+
         return ViewText.Reference(created.Sequence, move.Queue)!;
     }
 }

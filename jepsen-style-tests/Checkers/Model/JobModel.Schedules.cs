@@ -39,8 +39,6 @@ public sealed partial class JobModel
             schedule.Times.Clear();
             UpdateTimer(schedule);
             schedule.Number = ++_sequence;
-            if (created)
-                schedule.FirstNumber = schedule.Number;
             schedule.KnownThrough = Now;
         }
 
@@ -141,7 +139,7 @@ public sealed partial class JobModel
     /// such a job makes the schedule skip its next occurrence. Jobs of a deleted schedule with the same name do not count.
     /// </summary>
     private static bool IsUnfinishedOf(ModelSchedule schedule, ModelJob job) =>
-        job.Schedule == schedule.Name && job.Sequence > schedule.FirstNumber && !job.IsRemoved && !job.State.IsFinished();
+        job.FiredBy == schedule && !job.IsRemoved && !job.State.IsFinished();
 
     private (ResultCode Code, string Rows) EnqueueFor(ModelSchedule schedule, long time)
     {

@@ -514,7 +514,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
-        job.IsReleasedHead = false;
+        job.IsReleasedHead = job.HasJoinedGroupEarly = false;
         if (job.AwaitsDependencies)
         {
             job.State = JobState.Blocked;

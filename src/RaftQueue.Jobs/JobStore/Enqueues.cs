@@ -317,6 +317,7 @@ internal sealed class Enqueues(
             TimeoutMs = spec.TimeoutMs,
             Schedule = schedule,
             ScheduledForMs = scheduledForMs,
+            FiredAtSequence = job.Sequence,
             Group = spec.Group,
             Limits = spec.Limits,
         };
@@ -423,6 +424,7 @@ internal sealed class Enqueues(
         if (job.Attempt == 0)
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
+        job.SetPrioritySource(spec.ProducerSettings);
         job.RunAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         int district = _state.DistrictOf(job.RunAt);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
@@ -432,6 +434,7 @@ internal sealed class Enqueues(
         rare.Content = spec.Content;
         rare.Schedule = schedule;
         rare.ScheduledForMs = scheduledForMs;
+        rare.FiredAtSequence = _state.Root.LastSequence;
         if (dependsOn is not null)
             rare.DependsOn = dependsOn;
         _jobs.SetRare(ref job, rare, district);

@@ -25,10 +25,7 @@ internal sealed class JobCommands(
         {
             if (job.State is JobState.Succeeded or JobState.Dead)
                 return ResultCode.WrongState;
-            if (job.EndedByDependency)
-                ConfirmCancellation(command.Slot, ref job);
-            else
-                lifecycle.TryCancel(queue, command.Slot, ref job);
+            lifecycle.TryCancel(queue, command.Slot, ref job);
         }
         // Retrying the job's dependency may already have returned this job to the blocked state, in which case it needs no retry
         // of its own.
@@ -46,17 +43,6 @@ internal sealed class JobCommands(
             views.WriteJobResult(command.Slot);
         lifecycle.TrimAfterFinish();
         return ResultCode.Ok;
-    }
-
-    /// <summary>
-    /// Marks a job that was cancelled because of its dependency as explicitly cancelled, so that retrying the dependency no
-    /// longer revives the job.
-    /// </summary>
-    private void ConfirmCancellation(long slot, ref JobRecord job)
-    {
-        job.Reason = JobReason.None;
-        job.Version++;
-        _jobs.Save(slot, job);
     }
 
     /// <summary>
@@ -132,6 +118,8 @@ internal sealed class JobCommands(
         queue.Settings.Defaults.ApplyTo(ref spec, content);
         ChangeContent(command.Slot, ref job, command.Fields, spec);
         job.Version++;
+        if (command.Fields.HasFlag(ChangedFields.Priority))
+            job.SetPrioritySource(spec.ProducerSettings);
         int priority = command.Fields.HasFlag(ChangedFields.Priority) ? spec.Priority ?? 0 : job.Priority;
         if (isTimed)
             ChangeSchedule(queue, command.Slot, ref job, priority, _entry.DueTime(spec.DelayMs, spec.RunAtMs));

@@ -70,7 +70,7 @@ public sealed partial class JobStore : IDisposable
         _jobCommands = new JobCommands(_state, _states, _lifecycle, _current, _views);
         _dependencyChanges = new DependencyChanges(_state, _states, _lifecycle, _current, _dependents, _jobCommands);
         _deadLetters = new DeadLetters(_state, _lifecycle, _enqueues, _views);
-        _moved = new MovedJobs(_state, _lifecycle, _enqueues, _views);
+        _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);
         _outbox = new Outbox(_state, _current, _deadLetters, _moved);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);

@@ -10,8 +10,13 @@ namespace RaftQueue.Jobs;
 /// Moves jobs to another queue. Each job is cancelled and recreated there, either atomically or through the <see cref="Outbox"/>.
 /// The destination's limits never reject a moved job, so that none is lost in transit.
 /// </summary>
-internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views)
-    : JobStorePart(state)
+internal sealed class MovedJobs(
+    ShardState state,
+    StateChanges states,
+    JobLifecycle lifecycle,
+    Enqueues enqueues,
+    ViewWriter views
+) : JobStorePart(state)
 {
     /// <summary>
     /// Moves a job to queue <paramref name="to"/>. Returns false if the job is already in that queue or on its way to another, if
@@ -97,18 +102,22 @@ internal sealed class MovedJobs(ShardState state, JobLifecycle lifecycle, Enqueu
         rare.Origin = moved.Origin;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));
         _jobs.Save(slot, job);
+        if (moved.HasJoinedGroup && job.Has(JobFlags.Grouped) && job.RunAt > _entry.Now)
+            states.JoinGroupBeforeDue(queue, slot, ref job);
         return new JobId(job.Sequence, _state.Shard, slot);
     }
 
     /// <summary>
     /// Writes the command that copies a job to the target queue. The copy keeps the job's due time, but is due immediately if the
-    /// job is dead or is one of its group's active jobs. Otherwise, later jobs of the group could overtake it.
+    /// job is dead.
     /// </summary>
     private void Write(in MessagePackWriter writer, byte[] to, QueueState queue, long slot, in JobRecord job)
     {
         JobSpec spec = JobCopies.SpecOf(_jobs, job);
-        spec.RunAtMs = job.State == JobState.Dead || job.Has(JobFlags.HasGroupSlot) ? _entry.Now : job.RunAt;
+        spec.RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
-        MovedJobCommand.WriteContent(writer, to, origin, spec);
+        // A job with dependencies is never moved, so a blocked job is waiting for its group.
+        bool hasJoinedGroup = job.Has(JobFlags.HasGroupSlot) || job.State == JobState.Blocked;
+        MovedJobCommand.WriteContent(writer, to, origin, spec, hasJoinedGroup);
     }
 }

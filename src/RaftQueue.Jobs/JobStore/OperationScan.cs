@@ -50,7 +50,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     private int Inspect(RunningOperation operation, scoped in JobFilter filter, long slot)
     {
         JobRecord job = _jobs.Load(slot);
-        if (!operation.Record.Covers(job) || !filter.Matches(job))
+        if (!operation.Record.Covers(job) || operation.Record.Ignores(job) || !filter.Matches(job))
             return 1;
         if (filter.NeedsContent && !_jobs.MatchesDetails(filter, job))
             return InspectionPoints;

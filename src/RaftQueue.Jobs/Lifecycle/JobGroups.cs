@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Enforces job groups. The jobs of a group run one at a time, or up to the queue's <c>groupConcurrency</c>, in the order in
-/// which they became due. A job that holds a group slot is ready, leased or waiting for a retry; a due job without one is
+/// which they became due. A job that holds a group slot is ready, leased or postponed; a due job without one is
 /// blocked. A freed group slot goes to the first job in the group's wait list, which is queued after all jobs that are already
 /// ready, so groups take turns.
 /// </summary>

@@ -137,19 +137,24 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     }
 
     /// <summary>
-    /// Cancels a waiting job, or requests the cancellation of a leased one. Returns false if there is nothing to do.
+    /// Cancels a waiting job, or requests the cancellation of a leased one. A job that was cancelled because of a dependency
+    /// becomes explicitly cancelled, so that retrying the dependency no longer revives it. Returns false if there is nothing to
+    /// do.
     /// </summary>
     public bool TryCancel(QueueState queue, long slot, ref JobRecord job)
     {
-        if (job.State.IsFinished() || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested)))
+        if (!job.IsCancellable || (job.State == JobState.Leased && job.Has(JobFlags.CancelRequested)))
             return false;
-        if (job.State != JobState.Leased)
+        if (job.State is not (JobState.Leased or JobState.Cancelled))
         {
             Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: false);
             return true;
         }
 
-        job.Set(JobFlags.CancelRequested);
+        if (job.State == JobState.Leased)
+            job.Set(JobFlags.CancelRequested);
+        else
+            job.Reason = JobReason.None;
         job.Version++;
         _jobs.Save(slot, job);
         return true;

@@ -182,8 +182,20 @@ internal sealed class StateChanges : JobStorePart
     }
 
     /// <summary>
-    /// Makes a job that was blocked by its group's concurrency limit ready, and counts it against that limit. This can happen in
-    /// the middle of another job's state change, so that other job's recorded previous state is preserved.
+    /// Gives a scheduled job its place in its group now instead of at its due time. The job either takes a slot and stays
+    /// scheduled, or is blocked until a slot is free.
+    /// </summary>
+    public void JoinGroupBeforeDue(QueueState queue, long slot, ref JobRecord job)
+    {
+        Leave(queue, slot, ref job);
+        if (Groups.TryEnterGroup(queue, slot, ref job))
+            Wait(queue, slot, ref job, retry: false);
+    }
+
+    /// <summary>
+    /// Gives a slot to a job that was blocked by its group's concurrency limit. The job becomes ready, or scheduled if it is not
+    /// due yet (see <see cref="JoinGroupBeforeDue"/>). This can happen in the middle of another job's state change, so that other
+    /// job's recorded previous state is preserved.
     /// </summary>
     public void AdmitToGroup(QueueState queue, long group, long slot, ref JobRecord job)
     {
@@ -191,7 +203,10 @@ internal sealed class StateChanges : JobStorePart
         Leave(queue, slot, ref job);
         JobGroups.AcquireGroupSlot(queue, group, slot, ref job);
         job.Version++;
-        MakeReady(queue, slot, ref job);
+        if (job.RunAt > _entry.Now)
+            Wait(queue, slot, ref job, retry: false);
+        else
+            MakeReady(queue, slot, ref job);
         _previousState = left;
     }
 
@@ -252,8 +267,10 @@ internal sealed class StateChanges : JobStorePart
     /// <summary>Adjusts the number of unfinished jobs of the job's schedule, if it has one.</summary>
     public void CountForSchedule(in JobRecord job, int delta)
     {
-        if (delta != 0 && job.Has(JobFlags.FromSchedule))
-            _schedules.CountUnfinished(_jobs.Rare(job).Schedule, job.Sequence, delta);
+        if (delta == 0 || !job.Has(JobFlags.FromSchedule))
+            return;
+        RareFields rare = _jobs.Rare(job);
+        _schedules.CountUnfinished(rare.Schedule, rare.FiredAtSequence, delta);
     }
 
     private static int IsUnfinished(JobState? state) => state is { } known && !known.IsFinished() ? 1 : 0;

@@ -82,7 +82,9 @@ public sealed class JobDefaults
             | (job.Retry is null ? ProducerSettings.None : ProducerSettings.Retry)
             | (job.TimeoutMs is null ? ProducerSettings.None : ProducerSettings.Timeout)
             | (job.KeepMs is null ? ProducerSettings.None : ProducerSettings.Keep)
-            | (job.KeepDeadMs is null ? ProducerSettings.None : ProducerSettings.KeepDead);
+            | (job.KeepDeadMs is null ? ProducerSettings.None : ProducerSettings.KeepDead)
+            | (job.Group.IsEmpty ? ProducerSettings.None : ProducerSettings.Group)
+            | (job.Priority is null ? ProducerSettings.None : ProducerSettings.Priority);
         job.Content = JobContent.Merge(job.Content, Content, content);
         if (job.ContentType.IsEmpty && job.PayloadKind == PayloadKind.Bytes)
             job.ContentType = ContentType;

@@ -43,7 +43,8 @@ internal struct ScheduleRecord
 
     /// <summary>
     /// The shard's job sequence number at the time the schedule was created, which is also the initial value of
-    /// <see cref="Number"/>. Jobs with a lower sequence number belong to an earlier schedule of the same name.
+    /// <see cref="Number"/>. Jobs with a lower <see cref="RareFields.FiredAtSequence"/> belong to an earlier schedule of the same
+    /// name.
     /// </summary>
     public ulong FirstNumber;
 

@@ -72,15 +72,15 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     }
 
     /// <summary>
-    /// Adjusts the named schedule's count of unfinished jobs. A job that is older than the schedule is ignored, because it came
-    /// from a deleted schedule of the same name.
+    /// Adjusts the named schedule's count of unfinished jobs. A job that was fired before the schedule was created is ignored,
+    /// because it came from a deleted schedule of the same name.
     /// </summary>
-    public void CountUnfinished(ReadOnlySpan<byte> name, ulong job, int delta)
+    public void CountUnfinished(ReadOnlySpan<byte> name, ulong firedAtSequence, int delta)
     {
         if (Find(name) is not (not 0 and var slot))
             return;
         ScheduleRecord schedule = Load(slot);
-        if (job < schedule.FirstNumber)
+        if (firedAtSequence < schedule.FirstNumber)
             return;
         schedule.Unfinished += delta;
         _slab.Write(slot, schedule);

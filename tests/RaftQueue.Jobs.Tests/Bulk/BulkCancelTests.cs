@@ -155,6 +155,53 @@ public sealed class BulkCancelTests : IDisposable
         Assert.Equal(job, Assert.Single(_shard.Lease(Queue)).Job);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void RetryingADependencyDoesNotReviveAMatchingJob(bool isAlreadyCancelled, bool retriesDuringTheCancel)
+    {
+        (JobId parent, JobId child) = EnqueuePair(Old);
+        if (isAlreadyCancelled)
+            _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(parent));
+        OperationId cancel = _shard.Begin(BulkAction.Cancel, Tagged);
+        if (!retriesDuringTheCancel)
+            _shard.FinishOperations();
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(parent));
+        _shard.Run(CommandType.Ack, Bodies.Ack([Assert.Single(_shard.Lease(Queue, 10))]));
+        Assert.Empty(_shard.Lease(Queue));
+        _shard.FinishOperations();
+        Assert.Equal("Cancelled", _shard.StateOf(child));
+        Assert.Equal(isAlreadyCancelled ? "done 201/201/0" : "done 202/202/0", _shard.Replica.Operation(cancel));
+    }
+
+    [Theory]
+    [InlineData("old", JobState.Cancelled, "Cancelled")]
+    [InlineData("old", JobState.Blocked, "Blocked")]
+    [InlineData("new", JobState.Cancelled, "Blocked")]
+    public void TheFilterDecidesWhichCancellationsAreConfirmed(string tag, JobState state, string expected)
+    {
+        (JobId parent, JobId child) = EnqueuePair(new PlainJob { Tags = [tag] });
+        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(parent));
+        _shard.Begin(BulkAction.Cancel, Tagged with { States = [state] });
+        _shard.FinishOperations();
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(parent));
+        Assert.Equal(expected, _shard.StateOf(child));
+    }
+
+    private (JobId Parent, JobId Child) EnqueuePair(PlainJob job)
+    {
+        JobId parent = _shard.Enqueue(Queue, job)[0];
+        var dependency = new Commands.Dependency
+        {
+            Sequence = parent.Sequence,
+            Slot = parent.Slot,
+            Shard = 0,
+        };
+        return (parent, _shard.Enqueue(Queue, job with { DependsOn = [dependency] })[0]);
+    }
+
     private void AssertEndsWith(OperationId cancel, string counts)
     {
         Assert.False(_shard.IsDone(cancel));

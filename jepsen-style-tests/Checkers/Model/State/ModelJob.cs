@@ -12,7 +12,7 @@ public sealed class ModelJob
     public PlainJob Spec { get; set; } = new();
 
     /// <summary>The job as its producer set it, without the defaults of its queue.</summary>
-    public PlainJob Given { get; init; } = new();
+    public PlainJob Given { get; set; } = new();
 
     /// <summary>
     /// The job's own retry policy, otherwise its queue's policy when the job was created, otherwise the built-in policy.
@@ -50,6 +50,12 @@ public sealed class ModelJob
     /// this.
     /// </summary>
     public bool IsReleasedHead { get; set; }
+
+    /// <summary>
+    /// Whether the job is the copy of a postponed head of a group, and joined its group when it was moved instead of at its due
+    /// time. Setting a new due time clears this.
+    /// </summary>
+    public bool HasJoinedGroupEarly { get; set; }
 
     /// <summary>The log indexes at which a newer job with the same unique key replaced this job.</summary>
     public List<long> ReplacedAt { get; } = [];
@@ -178,7 +184,10 @@ public sealed class ModelJob
     /// <summary>
     /// The name of the recurring schedule that created the job. <c>ScheduledFor</c> is the scheduled time of that run.
     /// </summary>
-    public string? Schedule { get; set; }
+    public string? Schedule => FiredBy?.Name;
+
+    /// <summary>The schedule that created the job or replaced it last. It may have been deleted since.</summary>
+    public ModelSchedule? FiredBy { get; set; }
 
     public long? ScheduledFor { get; set; }
 
@@ -341,8 +350,8 @@ public sealed class ModelJob
             Bytes = PayloadKind == PayloadKind.Bytes,
             ContentType = ContentType,
             Content = Spec.Content,
-            Priority = Priority,
-            Group = Group,
+            Priority = Given.Priority,
+            Group = Given.Group,
             Limits = Limits,
             Key = Key,
             MaxAttempts = Given.MaxAttempts,

@@ -10,12 +10,6 @@ public sealed class ModelSchedule
     /// <summary>The schedule's id, which changes whenever its timing is changed.</summary>
     public ulong Number { get; set; }
 
-    /// <summary>
-    /// The id that the schedule was created with. Schedule ids and job sequence numbers come from the same counter, so a job with
-    /// a lower number cannot belong to this schedule, even if it has the same schedule name.
-    /// </summary>
-    public ulong FirstNumber { get; set; }
-
     public PlainSchedule Spec { get; set; } = new();
 
     public bool Paused { get; set; }

@@ -119,7 +119,7 @@ internal static class CommandText
                     new CommandEnvelope { ScopedKey = moved.PredecessorKey, BodyHash = moved.PredecessorKey }
                 )?.Key;
                 return model.ReceiveMoved(
-                    new ModelMove(Text(moved.Queue), origin, Plain(moved.Job)),
+                    new ModelMove(Text(moved.Queue), origin, Plain(moved.Job), moved.HasJoinedGroup),
                     KeyOf(moved.Envelope),
                     predecessor
                 );

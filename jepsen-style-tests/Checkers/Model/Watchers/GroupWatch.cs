@@ -7,8 +7,9 @@ namespace RaftQueue.Checkers.Model;
 /// its group is below the group's concurrency.
 /// </summary>
 /// <remarks>
-/// A job is ahead if it has started and is not finished, or if it became due earlier. The check uses only job state that clients
-/// can see, not the model's own bookkeeping of groups.
+/// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head counts
+/// as started once it is no longer blocked. The check uses only job state that clients can see,
+/// not the model's own bookkeeping of groups.
 /// </remarks>
 public static class GroupWatch
 {
@@ -65,7 +66,8 @@ public static class GroupWatch
                 + $"but only {limit} may run concurrently";
     }
 
-    private static bool HasStarted(ModelJob job) => job.Attempt > 0 || job.IsReleasedHead;
+    private static bool HasStarted(ModelJob job) =>
+        job.Attempt > 0 || job.IsReleasedHead || job is { HasJoinedGroupEarly: true, State: not JobState.Blocked };
 
     private static long DueMs(ModelJob job) => Math.Max(job.RunAt, job.WaitedUntil ?? 0);
 }

@@ -4,13 +4,13 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Adds a moved job to its new queue: <c>[ envelope, [ queue, origin, job ], predecessor? ]</c>. See <see cref="JobReference"/>
-/// and <see cref="JobSpec"/>.
+/// Adds a moved job to its new queue: <c>[ envelope, [ queue, origin, job, hasJoinedGroup ], predecessor? ]</c>. See
+/// <see cref="JobReference"/> and <see cref="JobSpec"/>.
 /// </summary>
 public ref struct MovedJobCommand
 {
     internal const int FieldCount = 3;
-    private const int ContentFieldCount = 3;
+    private const int ContentFieldCount = 4;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -20,21 +20,33 @@ public ref struct MovedJobCommand
     public JobSpec Job;
 
     /// <summary>
+    /// Whether the original job held a slot in its group or was waiting for one. If so, the copy joins its group on arrival even
+    /// if it is not due, so that the jobs behind it cannot overtake it.
+    /// </summary>
+    public bool HasJoinedGroup;
+
+    /// <summary>
     /// The idempotency key of the moved job that must arrive before this one, so that their order is preserved. Empty if there is
     /// none.
     /// </summary>
     public ReadOnlySpan<byte> PredecessorKey;
 
     /// <summary>
-    /// Writes the destination queue, the reference to the original job, and the job itself. The command's two other fields, the
-    /// idempotency envelope and <c>PredecessorKey</c>, are not written.
+    /// Writes the command without its idempotency envelope and <see cref="PredecessorKey"/>.
     /// </summary>
-    public static void WriteContent(in MessagePackWriter writer, ReadOnlySpan<byte> queue, in JobReference origin, in JobSpec job)
+    public static void WriteContent(
+        in MessagePackWriter writer,
+        ReadOnlySpan<byte> queue,
+        in JobReference origin,
+        in JobSpec job,
+        bool hasJoinedGroup
+    )
     {
         writer.WriteArrayHeader(ContentFieldCount);
         writer.WriteString(queue);
         origin.Write(writer);
         job.Write(writer);
+        writer.WriteBool(hasJoinedGroup);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out MovedJobCommand command)
@@ -57,5 +69,6 @@ public ref struct MovedJobCommand
         && JobReference.TryRead(ref reader, out command.Origin)
         && !command.Origin.IsNone
         && JobSpec.TryRead(ref reader, out command.Job)
-        && command.Job.DependsOn.IsEmpty;
+        && command.Job.DependsOn.IsEmpty
+        && reader.TryReadBool(out command.HasJoinedGroup);
 }

@@ -16,6 +16,7 @@ internal struct JobRecord
     private const byte LimitedBit = 0x80;
     private const byte BorrowsGroupSlotBit = 0x40;
     private const byte PriorityMask = 0x0f;
+    private const byte HighSettingsMask = 0x30;
     private const int ReasonBits = 3;
     private const int ReasonMask = (1 << ReasonBits) - 1;
 
@@ -78,16 +79,24 @@ internal struct JobRecord
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 
+    /// <summary>Whether a cancel applies to the job: it is unfinished, or was cancelled only because of a dependency.</summary>
+    public readonly bool IsCancellable => !State.IsFinished() || (State == JobState.Cancelled && EndedByDependency);
+
     public JobReason Reason
     {
         readonly get => (JobReason)(_reasonAndSettings & ReasonMask);
         set => _reasonAndSettings = (byte)((_reasonAndSettings & ~ReasonMask) | (int)value);
     }
 
+    /// <summary>The five low flags share a byte with the reason, and the two high flags share one with the priority.</summary>
     public ProducerSettings ProducerSettings
     {
-        readonly get => (ProducerSettings)(_reasonAndSettings >> ReasonBits);
-        set => _reasonAndSettings = (byte)((_reasonAndSettings & ReasonMask) | ((int)value << ReasonBits));
+        readonly get => (ProducerSettings)((_reasonAndSettings >> ReasonBits) | ((_priority & HighSettingsMask) << 1));
+        set
+        {
+            _reasonAndSettings = (byte)((_reasonAndSettings & ReasonMask) | (((int)value << ReasonBits) & byte.MaxValue));
+            _priority = (byte)((_priority & ~HighSettingsMask) | (((int)value >> 1) & HighSettingsMask));
+        }
     }
 
     public PayloadKind PayloadKind
@@ -128,6 +137,10 @@ internal struct JobRecord
     public readonly bool IsMoveInFlight => State == JobState.Dead && Time == UntilDelivered;
 
     public readonly bool Has(JobFlags flag) => (Flags & flag) != JobFlags.None;
+
+    /// <summary>Records whether a replacement or change gave the priority explicitly or took the queue's default.</summary>
+    public void SetPrioritySource(ProducerSettings given) =>
+        ProducerSettings = (ProducerSettings & ~ProducerSettings.Priority) | (given & ProducerSettings.Priority);
 
     public void Set(JobFlags flag) => Flags |= flag;
 

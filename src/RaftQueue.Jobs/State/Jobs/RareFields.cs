@@ -28,6 +28,12 @@ internal ref struct RareFields
     public ReadOnlySpan<byte> Schedule;
     public long ScheduledForMs;
 
+    /// <summary>
+    /// The shard's latest sequence number when the schedule created or replaced the job, which distinguishes schedules that had
+    /// the same name (see <see cref="ScheduleRecord.FirstNumber"/>). Stored only if <see cref="Schedule"/> is set.
+    /// </summary>
+    public ulong FiredAtSequence;
+
     /// <summary>The job from which this job was moved.</summary>
     public JobReference Origin;
 
@@ -65,6 +71,8 @@ internal ref struct RareFields
             return;
         writer.WriteStringOrNil(Schedule);
         writer.WriteInt64(Schedule.IsEmpty ? 0 : ScheduledForMs);
+        if (!Schedule.IsEmpty)
+            writer.WriteUInt64(FiredAtSequence);
         if (!hasLaterFields)
             return;
         Origin.Write(writer);
@@ -97,7 +105,11 @@ internal ref struct RareFields
             && reader.TryReadInt64OrNil(out fields.TimeoutMs)
             && (
                 reader.IsAtEnd
-                || (reader.TryReadStringOrNil(out fields.Schedule) && reader.TryReadInt64(out fields.ScheduledForMs))
+                || (
+                    reader.TryReadStringOrNil(out fields.Schedule)
+                    && reader.TryReadInt64(out fields.ScheduledForMs)
+                    && (fields.Schedule.IsEmpty || reader.TryReadUInt64(out fields.FiredAtSequence))
+                )
             )
             && (
                 reader.IsAtEnd

@@ -92,6 +92,9 @@ internal struct OperationRecord
     /// </summary>
     public readonly bool ClaimsJobs => Action == BulkAction.Cancel || Type is CommandType.Purge or CommandType.DeleteQueue;
 
+    /// <summary>Whether the operation ignores the job even if it matches the filter, because it cannot be cancelled.</summary>
+    public readonly bool Ignores(in JobRecord job) => Action == BulkAction.Cancel && !job.IsCancellable;
+
     public readonly bool IncludesQueue(uint queue) => Queue == 0 || Queue == queue;
 
     /// <summary>Whether the job is in one of the operation's queues and was enqueued before the operation was accepted.</summary>

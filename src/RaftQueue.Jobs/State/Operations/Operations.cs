@@ -159,7 +159,9 @@ internal sealed class Operations
     public bool Matches(RunningOperation operation, in JobRecord job)
     {
         JobFilter filter = operation.ReadFilter();
-        return filter.Matches(job) && (!filter.NeedsContent || _state.Jobs.MatchesDetails(filter, job));
+        return !operation.Record.Ignores(job)
+            && filter.Matches(job)
+            && (!filter.NeedsContent || _state.Jobs.MatchesDetails(filter, job));
     }
 
     /// <summary>

@@ -13,4 +13,6 @@ internal enum ProducerSettings : byte
     Timeout = 4,
     Keep = 8,
     KeepDead = 16,
+    Group = 32,
+    Priority = 64,
 }

@@ -51,6 +51,7 @@ public sealed partial class JobModel
             job.StartedThisRun = false;
             LeaveGroup(job);
             job.Priority = item.Priority ?? job.Priority;
+            job.Given = job.Given with { Priority = item.Priority ?? job.Given.Priority };
             if (item.PayloadKind is { } kind)
             {
                 job.Payload = item.Payload;

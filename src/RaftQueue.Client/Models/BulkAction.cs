@@ -3,7 +3,7 @@ namespace RaftQueue.Client;
 /// <summary>The action to apply to all jobs that match a filter.</summary>
 public enum BulkAction
 {
-    /// <summary>Cancels unfinished jobs.</summary>
+    /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
     Cancel,
 
     /// <summary>Makes dead or cancelled jobs ready again and resets their attempt counts.</summary>

@@ -176,6 +176,8 @@ internal sealed class LeaseVerbs(
         job.Attempt = 0;
         job.Clear(JobFlags.Started);
         job.Priority = (byte)(item.Priority ?? job.Priority);
+        if (item.Priority is not null)
+            job.ProducerSettings |= ProducerSettings.Priority;
         job.RunAt = _entry.DueTime(item.DelayMs, item.RunAtMs);
         int district = _state.DistrictOf(job.RunAt);
         RareFields rare = _jobs.Rare(job);

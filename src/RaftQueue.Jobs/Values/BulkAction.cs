@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public enum BulkAction : byte
 {
-    /// <summary>Cancels unfinished jobs.</summary>
+    /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
     Cancel = 1,
 
     /// <summary>Restarts dead and cancelled jobs.</summary>

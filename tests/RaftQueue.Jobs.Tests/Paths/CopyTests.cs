@@ -110,6 +110,17 @@ public sealed class CopyTests : IDisposable
         Assert.Equal(expected, _shards.Read(_shards.LastCreated).Priority);
     }
 
+    [Fact]
+    public void ACopyKeepsThePriorityThatARescheduleSet()
+    {
+        _shards.Enqueue(Source, new PlainJob());
+        _shards.Run(Source, CommandType.Reschedule, Bodies.Reschedule(_shards.Lease(Source), delayMs: 1, priority: 7));
+        Move(Source, BulkShard.QueueOf(0, "target"));
+        JobDetails copy = _shards.Read(_shards.LastCreated);
+        Assert.NotNull(copy.Origin);
+        Assert.Equal(7, copy.Priority);
+    }
+
     private void PutDefaults(string queue, string group, long priority, string? deadLetterQueue = null)
     {
         var settings = new SettingsPatch

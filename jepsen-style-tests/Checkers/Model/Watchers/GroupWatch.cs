@@ -8,8 +8,8 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 /// <remarks>
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head counts
-/// as started once it is no longer blocked. The check uses only job state that clients can see,
-/// not the model's own bookkeeping of groups.
+/// as started once it is no longer blocked. The check uses only job state that clients can see, not the model's own bookkeeping
+/// of groups.
 /// </remarks>
 public static class GroupWatch
 {

@@ -59,7 +59,7 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task AMovedGroupKeepsItsOrderWhileItsHeadIsInBackOff(int shard)
+    public async Task AMovedGroupKeepsItsOrderAndWaitsWhileItsHeadIsInBackOff(int shard)
     {
         string target = node.NewQueue(shard);
         for (int i = 0; i < 3; i++)
@@ -67,7 +67,8 @@ public sealed class CopyTests(TwoShardNode node) : IClassFixture<TwoShardNode>
         await node.FinishAsync(_orders, "nack", "\"delayMs\":3600000");
         await node.OperateAsync("/v1/jobs/bulk", $$"""{"filter":{"queue":"{{_orders}}"},"action":"move","to":"{{target}}"}""");
 
-        Assert.Equal(0, (int?)(await node.LeaseAsync(target))["payload"]);
+        JsonArray copies = (await node.Http.GetReplyAsync($"/v1/jobs?queue={target}")).Json["jobs"]!.AsArray();
+        Assert.Equal(["0 scheduled", "1 blocked", "2 blocked"], copies.Select(job => $"{job!["payload"]} {job["state"]}"));
     }
 
     [Fact]

@@ -63,6 +63,7 @@ public sealed class GuideTests
     [InlineData("csharp.md")]
     [InlineData("workflows.md")]
     [InlineData("outbox.md")]
+    [Trait("Category", "Long")]
     public void TheCodeOfAGuideCompiles(string guide)
     {
         IReadOnlyList<string> blocks = Blocks(File.ReadAllText(Path.Combine(Repository.Root, "docs", "guides", guide)));

@@ -18,6 +18,7 @@ public sealed class CommandOutputTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheTailStaysIntactDuringWrites()
     {
         var tail = new ByteTail(4096);

@@ -7,6 +7,7 @@ using RaftQueue.Client;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Runs every command against three real nodes.</summary>
+[Trait("Category", "Long")]
 public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
@@ -42,7 +43,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task DependenciesOfAJobAreShown()
     {
         string[] parts =
@@ -69,7 +69,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     /// payload in additional levels.
     /// </summary>
     [Fact]
-    [Trait("Category", "Long")]
     public async Task EveryCommandReadsAPayloadOfMaximumDepth()
     {
         string deep = new string('[', 64) + new string(']', 64);
@@ -102,7 +101,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ANodeIsAddedLeadsAndIsRemoved()
     {
         using var scratch = new Scratch();
@@ -168,7 +166,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task WorkExtendsTheLeaseOfALongJob()
     {
         string id = (await cluster.CommandAsync("enqueue", "slow", "1")).Ok();
@@ -179,7 +176,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ABackupBecomesANewCluster()
     {
         using var scratch = new Scratch();
@@ -267,7 +263,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ADelayedJobIsScheduledAndCanBeChangedAndCancelled()
     {
         string id = (await cluster.CommandAsync("enqueue", "later", "1", "--delay", "1h30m")).Ok();
@@ -290,7 +285,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task AQueueIsRedrivenAndPurged()
     {
         string id = (await cluster.CommandAsync("enqueue", "emptied", "1", "--max-attempts", "1")).Ok();
@@ -304,7 +298,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task WaitingAndDeadJobsAreMoved()
     {
         string dead = (await cluster.CommandAsync("enqueue", "crowded", "1", "--max-attempts", "1")).Ok();
@@ -324,7 +317,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task ANamedLimitAppliesAcrossQueues()
     {
         Assert.Equal(
@@ -390,7 +382,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task RetryingJobsCanBeListedCountedAndCancelled()
     {
         using var client = new RaftQueueClient(cluster.Http(1));
@@ -464,7 +455,6 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task AQueueIsPausedAndResumed()
     {
         Assert.Equal("held paused; it has never had a job", (await cluster.CommandAsync("queues", "pause", "held")).Ok());

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Checks that usage errors and invalid settings exit with code 2 and one line that explains the fix.</summary>
+[Trait("Category", "Long")]
 public sealed class UsageTests
 {
     [Theory]
@@ -42,7 +43,6 @@ public sealed class UsageTests
     [InlineData("restore x")]
     [InlineData("serve --config /no/such/file")]
     [InlineData("serve nonsense")]
-    [Trait("Category", "Long")]
     public async Task AUsageErrorExitsWithCodeTwo(string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries));

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace RaftQueue.Pages.Tests;
 
 /// <summary>Measures the store's per-page metadata in the worst case and compares it with the documented cost.</summary>
+[Trait("Category", "Long")]
 public sealed class TableMemoryTests(ITestOutputHelper output)
 {
     // Nearly fills the store's array of per-page entries, so that the array has almost no unused capacity.

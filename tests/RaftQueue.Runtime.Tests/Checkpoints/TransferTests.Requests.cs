@@ -7,6 +7,7 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Runtime.Tests;
 
 /// <summary>Tests client requests that are pending while a node catches up by fetching a checkpoint from a peer.</summary>
+[Trait("Category", "Long")]
 public sealed partial class TransferTests
 {
     [Fact]

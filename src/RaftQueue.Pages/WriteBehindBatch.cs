@@ -40,7 +40,8 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     public int AssignedCount { get; set; }
 
     /// <summary>
-    /// Whether all pages with a slot were written. If false, the disk was full and the slots' content is undefined.
+    /// Whether every page that was assigned a slot in the checkpoint file has been written. If false, the disk was full and the
+    /// content of those slots is undefined.
     /// </summary>
     public bool IsFlushed { get; set; }
 

@@ -53,7 +53,7 @@ internal sealed class Chart
             Add($"""<text x="{X(second):0.0}" y="{Top + Height + 18}" text-anchor="middle">{second:0} s</text>""");
         foreach (double leader in timeline.NewLeaders)
             Add(
-                $"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>another node leads from here on</title></line>"""
+                $"""<line class="leader" x1="{X(leader):0.0}" x2="{X(leader):0.0}" y1="{Top}" y2="{Top + Height}"><title>a new leader took over</title></line>"""
             );
     }
 

@@ -67,7 +67,7 @@ internal static class Report
             <h2>Guarantees</h2>
             <table>{Promises(run)}</table>
             <h2>Jobs per second</h2>
-            <p><b class="ok">Green</b>: finished. <b style="color:#2563eb">Blue</b>: accepted. Coloured bands: a fault is active. Dashed lines: a new leader took over.
+            <p><b class="ok">Green</b>: finished. <b style="color:#2563eb">Blue</b>: accepted. Colored bands: a fault is active. Dashed lines: a new leader took over.
             The load is deliberately low so that every job can be tracked. At the end, clients stop enqueuing and finish the remaining jobs.<br>{Legend(
                 run
             )}</p>

@@ -6,6 +6,7 @@ namespace RaftQueue.Partition;
 internal sealed class RunSummary
 {
     private readonly long _startNs;
+    private readonly bool _hasTerms; // false if every node has truncated its log, which is the source of the terms
 
     /// <summary>Summarizes a finished run.</summary>
     /// <param name="calls">All calls, with the terms of their entries.</param>
@@ -19,6 +20,7 @@ internal sealed class RunSummary
     {
         (Guarantees, ReplayCommand) = (guarantees, replayCommand);
         _startNs = calls[0].InvokedNs;
+        _hasTerms = calls.Any(call => call.Term > 0);
         Jobs = calls.Count(call => call is { Kind: OperationKind.Enqueue, IsOk: true, Replayed: false } && call.Jobs[0].Created);
         Writes =
         [
@@ -72,7 +74,8 @@ internal sealed class RunSummary
     /// <summary>Returns ten lines: the totals, how long clients waited, and one line per guarantee.</summary>
     public IEnumerable<string> Summary()
     {
-        yield return $"{Jobs:N0} jobs; {Faults.Count} faults; the leader changed {NewLeaders.Count} times";
+        string leaders = _hasTerms ? $"the leader changed {NewLeaders.Count} times" : "leader changes were not recorded";
+        yield return $"{Jobs:N0} jobs; {Faults.Count} faults; {leaders}";
         yield return "time without a confirmation, by fault: "
             + string.Join("; ", Faults.GroupBy(fault => fault.Injected.Fault.Kind).OrderBy(kind => kind.Key).Select(Waits));
         foreach (Guarantee guarantee in Guarantees)

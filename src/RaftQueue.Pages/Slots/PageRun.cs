@@ -21,8 +21,8 @@ internal static class PageRun
     }
 
     /// <summary>
-    /// Fills <paramref name="destination"/> with the pages from entry <paramref name="index"/> onward. Returns the number of
-    /// intact pages before the first corrupt one.
+    /// Fills <paramref name="destination"/> with the pages that a page table leaf lists from position
+    /// <paramref name="index"/> onward. Returns the number of intact pages before the first corrupt one.
     /// </summary>
     public static int Read(IDiskFile file, TableNode leaf, int index, Span<byte> destination)
     {

@@ -60,9 +60,8 @@ internal sealed class Removal(NodeShared node)
     }
 
     /// <summary>
-    /// As the leader, notifies each connected node that is not a member that it has been removed. A removed node that was added
-    /// again but still has its old data directory is notified too, because there is no way to verify that its data belongs to
-    /// this cluster.
+    /// As the leader, notifies each connected node that is not a member that it has been removed. This includes a node that was
+    /// removed and then added again with its old data directory: a new member must start empty.
     /// </summary>
     public void NotifyNonMembers(ShardReplica shard, PeerTable peers)
     {

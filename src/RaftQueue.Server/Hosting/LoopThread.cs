@@ -53,8 +53,8 @@ internal sealed class LoopThread(string name, ILoopBody body, IClock clock, Acti
 
     public void WakeBy(long microseconds)
     {
-        // Make the work that the caller has just queued visible before reading the time of the loop's next iteration, so that
-        // this iteration sees the work.
+        // The loop is not woken if it will run soon enough anyway. The barrier publishes the caller's queued work before that
+        // decision, so the loop cannot miss the work when it runs.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _nextTurnAt) > microseconds)
             Wake();

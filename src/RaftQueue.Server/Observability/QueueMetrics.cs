@@ -103,8 +103,8 @@ internal sealed class QueueMetrics : IDisposable
             _names.Clear();
             _meter.Dispose();
             _meter = NewMeter();
-            // Report nothing here. The instruments that were just recreated report the values later in this same metrics
-            // collection.
+            // The meter was replaced in order to drop the series of deleted queues. The new meter's instruments report the
+            // current values later in this metrics collection.
             return [];
         }
 

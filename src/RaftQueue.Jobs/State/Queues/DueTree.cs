@@ -22,7 +22,8 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     public bool HasDue(long now) => _head.Sequence != 0 && _head.Time <= now;
 
     /// <summary>
-    /// Adds a job that is not in the tree yet. For <paramref name="isLarge"/>, see <see cref="LsmTree.Insert"/>.
+    /// Adds a job that is not in the tree yet. <paramref name="isLarge"/> is true if the shard holds enough data that merging
+    /// recent insertions into the main tree pays off.
     /// </summary>
     public void Insert(Timers timers, long time, ulong sequence, long slot, bool isLarge)
     {

@@ -249,15 +249,20 @@ public sealed class RunRecord
     /// </summary>
     /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
     public bool MayHaveNewDueTime(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
-        EnqueuesByJob[job]
-            .Any(pair =>
-                pair.Call != except && pair.Requested.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through
-            )
+        MayHaveBeenReplaced(job, from, through, except)
         || CallsByJob[job]
             .Any(call =>
                 call != except
                 && call is { Kind: OperationKind.Change, IsTimed: true }
                 && (call.IsOpen || (call.IsOk && call.Index >= from && call.Index <= through))
+            );
+
+    /// <summary>Returns whether the job may have been replaced under its unique key between two log indexes.</summary>
+    /// <remarks>The call <paramref name="except"/> is ignored.</remarks>
+    public bool MayHaveBeenReplaced(JobId job, LogIndex from, LogIndex through, Operation? except = null) =>
+        EnqueuesByJob[job]
+            .Any(pair =>
+                pair.Call != except && pair.Requested.Replaced == true && pair.Call.Index >= from && pair.Call.Index <= through
             )
         || (
             WasReplacedByFollowUp(job, from, through, except)

@@ -203,14 +203,14 @@ public static class EarlyChecker
             || WasGrantedBetween(record, job, call, grant)
         )
             return null;
-        // Changing the due time leaves the token of an expired lease valid. If the worker then uses that token, its call may set
-        // a different due time, so the next grant cannot be checked.
+        // Changing the due time leaves the token of an expired lease valid. If the worker then extends that lease, the job is
+        // running again and the end of the attempt sets its next due time.
         bool isLate =
             call.Kind == OperationKind.Change
             && record
                 .CallsByJob[job]
                 .Any(late =>
-                    late.IsOnLease
+                    late.Kind == OperationKind.Extend
                     && late.Fence < grant.Fence
                     && (late.IsOpen || (late.TokenAccepted && late.Index >= call.Index))
                 );

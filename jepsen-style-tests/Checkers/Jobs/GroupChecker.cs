@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
@@ -126,8 +127,11 @@ public static class GroupChecker
         {
             if (latest.Grant is not null && latest.Grant.RunAtMs < first.Grant.RunAtMs)
                 last = latest;
+            // A replaced job keeps its position, so it may start before jobs that were due before its new due time.
             Require.That(
-                last.Call is null || last.Call.Index <= first.Call.Index,
+                last.Call is null
+                    || last.Call.Index <= first.Call.Index
+                    || record.MayHaveBeenReplaced(first.Grant.Job.Key(), LogIndex.Zero, first.Call.Index),
                 $"P7: {first.Grant} at {first.Call.Index}, due at {first.Grant.RunAtMs}, was granted before "
                     + $"{last.Grant} of the same group {group.Key} at {last.Call?.Index}, due at {last.Grant?.RunAtMs}"
             );

@@ -332,8 +332,11 @@ public sealed partial class JobModel
         if (AddedBy(spec, holder) is not { } added)
             return false;
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
-        RemoveFromLists(holder);
-        if (holder.Attempt == 0)
+        long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
+        bool keepsPosition = runAt <= Now && !holder.AwaitsDependencies && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
+        if (!keepsPosition || holder.HasGroupSlot)
+            RemoveFromLists(holder);
+        if (holder.Attempt == 0 && !keepsPosition)
             LeaveGroup(holder);
         if (holder.EndedBy == Expiry)
             Coverage.Add("replaced after its lease expired");
@@ -349,7 +352,10 @@ public sealed partial class JobModel
         holder.ReplacedAt.Add(Index);
         holder.Retrying = false;
         holder.ScheduledFor = _firing is null ? null : _firedFor;
-        WaitUntil(holder, RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs")), retry: false);
+        if (keepsPosition)
+            MakeDueInPlace(holder);
+        else
+            WaitUntil(holder, runAt, retry: false);
         holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
         OnJobChanged(holder);
         if (end is { } state)

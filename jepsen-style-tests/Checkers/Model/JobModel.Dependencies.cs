@@ -29,7 +29,7 @@ public sealed partial class JobModel
         var missing = new List<string>();
         for (int i = 0; i < sequences.Count; i++)
         {
-            if (Touch(sequences[i]) is null)
+            if (!IsAvailable(sequences[i]))
                 missing.Add($"{i}");
             else
                 Hold(DependencyOn(sequences[i]), JobLimits.DependencyHoldMs);
@@ -120,13 +120,16 @@ public sealed partial class JobModel
     {
         foreach (Dependency one in spec.DependsOn)
         {
-            bool isMissing = one.Slot == 0 ? one.EarlierJob >= earlierJobs : IsOwn(one) && Touch(one.Sequence) is null;
+            bool isMissing = one.Slot == 0 ? one.EarlierJob >= earlierJobs : IsOwn(one) && !IsAvailable(one.Sequence);
             if (isMissing)
                 return one;
         }
 
         return null;
     }
+
+    /// <summary>Returns whether a job can become a dependency: it exists, and has not moved to another queue.</summary>
+    private bool IsAvailable(ulong sequence) => Touch(sequence) is { MovedTo: null, HasMoved: false, IsInTransit: false };
 
     private bool IsOwn(Dependency one) => one.Shard < 0 || one.Shard == Shard.Value;
 
@@ -197,7 +200,11 @@ public sealed partial class JobModel
     {
         if (FindIncludingRemoved(sequence)?.AsDependency is { } shared)
             return shared;
-        ModelJob? job = Find(sequence);
+        // The success of a removed job stays known for as long as the job holds its unique key.
+        ModelJob? job = FindIncludingRemoved(sequence)
+            is { State: JobState.Succeeded, HoldsKey: true, Queue.IsDeleted: false } holder
+            ? holder
+            : Find(sequence);
         ModelDependency dependency = AddDependency(new JobId(sequence, Shard, 0), job);
         dependency.Status =
             job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost

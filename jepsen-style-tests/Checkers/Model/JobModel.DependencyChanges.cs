@@ -108,7 +108,19 @@ public sealed partial class JobModel
         JobState? end = Track(job, dependency);
         if (!SettleClaims(job))
             return;
-        if (!job.AwaitsDependencies)
+        bool hasNotStarted = !job.State.IsFinished() && job.Attempt == 0;
+        if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
+        {
+            RemoveFromLists(job);
+            LeaveGroup(job);
+            job.AwaitsDependencies = true;
+            job.Reason = JobReason.Dependency;
+            job.Version++;
+            WaitUntil(job, job.RunAt, retry: false);
+            OnJobChanged(job);
+            Coverage.Add("waiting jobs blocked by a retried dependency");
+        }
+        else if (!job.AwaitsDependencies)
         {
             if (
                 !hadFailed

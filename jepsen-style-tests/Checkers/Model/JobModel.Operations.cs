@@ -228,6 +228,8 @@ public sealed partial class JobModel
         job.FinishedAt = null;
         job.Result = job.Progress = null;
         DependencyRetried(job);
+        if (job.RunsAfterFailure)
+            job.Dependencies.ForEach(dependency => Track(job, dependency));
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;

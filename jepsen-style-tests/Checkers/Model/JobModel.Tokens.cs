@@ -5,6 +5,11 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Commands that present a lease token.</summary>
 public sealed partial class JobModel
 {
+    /// <summary>
+    /// The due time that a change gave the job of the current call after its lease had expired, or 0. A late call keeps it.
+    /// </summary>
+    private long _postponedUntil;
+
     public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "ack", (job, item) =>
         {
@@ -20,7 +25,7 @@ public sealed partial class JobModel
         {
             EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
             if (!EndsWithFailure(job, item.Dead))
-                BackOff(job, item.DelayMs);
+                BackOff(job, item.DelayMs, _postponedUntil);
         });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
@@ -59,7 +64,7 @@ public sealed partial class JobModel
                 job.ContentType = item.ContentType;
             }
 
-            WaitUntil(job, RunAt(item.DelayMs, item.RunAtMs, null), retry: false);
+            WaitUntil(job, Math.Max(RunAt(item.DelayMs, item.RunAtMs, null), _postponedUntil), retry: false);
             job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         });
 
@@ -159,7 +164,7 @@ public sealed partial class JobModel
                 );
             if (delayMs == 0 && job.BorrowsGroupSlot)
                 LeaveGroup(job);
-            WaitUntil(job, delayMs > 0 ? Now + delayMs : job.RunAt, retry: false);
+            WaitUntil(job, delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt, retry: false);
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
         else
@@ -177,6 +182,7 @@ public sealed partial class JobModel
     {
         if (!IsTokenValid(token, verb, out job, out bool isLate))
             return false;
+        _postponedUntil = isLate && job is { State: JobState.Scheduled, Retrying: false } ? job.RunAt : 0;
         if (!isLate)
             return true;
         Coverage.Add($"late {verb} of {job!.State}");

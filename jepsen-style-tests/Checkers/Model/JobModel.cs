@@ -341,8 +341,11 @@ public sealed partial class JobModel(ReplicatedSettings initial)
             BackOff(job);
     }
 
-    private void BackOff(ModelJob job, long? delayMs = null) =>
-        WaitUntil(job, Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Attempt)), retry: true);
+    private void BackOff(ModelJob job, long? delayMs = null, long notBefore = 0)
+    {
+        long runAt = Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Attempt));
+        WaitUntil(job, Math.Max(runAt, notBefore), retry: true);
+    }
 
     /// <summary>
     /// Makes a job ready again after its lease was released. Such jobs are ordered by due time and sequence number, ahead of the
@@ -515,6 +518,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         job.RunAt = runAt;
         job.IsReleasedHead = job.HasJoinedGroupEarly = false;
+        job.DueBeforeReplacement = null;
         if (job.AwaitsDependencies)
         {
             job.State = JobState.Blocked;

@@ -402,6 +402,7 @@ internal sealed class Enqueues(
     /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
     /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
     /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
+    /// The job keeps its position in its group if it is due now and gains no unmet dependency.
     /// </summary>
     private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
     {
@@ -420,12 +421,16 @@ internal sealed class Enqueues(
             dependsOn = dependents.Link(new JobId(job.Sequence, _state.Shard, slot), stored, added, runsAfterFailure, out end);
         }
 
+        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
+        bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
+        bool keepsPosition = runAt <= _entry.Now && !isBlocked;
+        long turn = keepsPosition && job is { State: JobState.Blocked, AwaitsDependencies: false } ? job.Previous : 0L;
         states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0)
+        if (job.Attempt == 0 && !keepsPosition)
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
         job.SetPrioritySource(spec.ProducerSettings);
-        job.RunAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
+        job.RunAt = runAt;
         int district = _state.DistrictOf(job.RunAt);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         states.CountForSchedule(job, -1);
@@ -447,8 +452,10 @@ internal sealed class Enqueues(
         if (!job.Has(JobFlags.Started))
             states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         job.Version++;
-        if (dependsOn is not null && HasUnmetDependencies(job))
+        if (isBlocked)
             states.Await(queue, slot, ref job);
+        else if (turn != 0)
+            states.Groups.WaitForTurn(queue, slot, ref job, turn);
         else
             states.Wait(queue, slot, ref job, retry: false);
         if (end is { } state)

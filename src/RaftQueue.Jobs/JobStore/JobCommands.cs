@@ -10,6 +10,7 @@ internal sealed class JobCommands(
     StateChanges states,
     JobLifecycle lifecycle,
     CurrentJobs current,
+    Dependents dependents,
     ViewWriter views
 ) : JobStorePart(state)
 {
@@ -55,8 +56,7 @@ internal sealed class JobCommands(
     {
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
-        UnmetDependency unmet = _state.Dependencies.Unmet.Worst(sequence, out _);
-        if (!rare.MovedTo.IsNone || unmet == UnmetDependency.Lost)
+        if (!rare.MovedTo.IsNone || _state.Dependencies.Unmet.Worst(sequence, out _) == UnmetDependency.Lost)
             return ResultCode.WrongState;
         bool takesKey =
             !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
@@ -92,7 +92,8 @@ internal sealed class JobCommands(
         rare = _jobs.Rare(job);
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
-        if (unmet != UnmetDependency.None)
+        dependents.Refresh(slot, job);
+        if (_state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
             states.Await(queue, slot, ref job);
         else
             states.Wait(queue, slot, ref job, retry: false);

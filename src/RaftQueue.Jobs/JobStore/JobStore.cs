@@ -67,7 +67,7 @@ public sealed partial class JobStore : IDisposable
         _dependents = new Dependents(_state, _current);
         _enqueues = new Enqueues(_state, _states, _lifecycle, _current, _dependents, _views);
         _leases = new LeaseRequests(_state, _states, _limits, _lifecycle, _current, _readAhead, _views);
-        _jobCommands = new JobCommands(_state, _states, _lifecycle, _current, _views);
+        _jobCommands = new JobCommands(_state, _states, _lifecycle, _current, _dependents, _views);
         _dependencyChanges = new DependencyChanges(_state, _states, _lifecycle, _current, _dependents, _jobCommands);
         _deadLetters = new DeadLetters(_state, _lifecycle, _enqueues, _views);
         _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);

@@ -20,6 +20,9 @@ internal sealed class LeaseVerbs(
 {
     private bool _wasLate; // Whether the lease of the current item had expired.
 
+    // The due time that a change gave the current item's job after its lease had expired, or 0. A late call never shortens it.
+    private long _postponedUntilMs;
+
     /// <summary>Applies one item and writes its result row.</summary>
     private delegate void TokenVerb<TItem>(scoped in TItem item, in MessagePackWriter writer)
         where TItem : ITokenItem<TItem>, allows ref struct;
@@ -88,7 +91,7 @@ internal sealed class LeaseVerbs(
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);
-            lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs);
+            lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs, _postponedUntilMs);
         }
 
         followUps.Enqueue(item.FollowUps, writer);
@@ -140,7 +143,7 @@ internal sealed class LeaseVerbs(
         if (item.DelayMs > 0 || job.RunAt > _entry.Now)
         {
             if (item.DelayMs > 0)
-                job.RunAt = _entry.Now + item.DelayMs.Value;
+                job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
             states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
             // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
@@ -178,7 +181,7 @@ internal sealed class LeaseVerbs(
         job.Priority = (byte)(item.Priority ?? job.Priority);
         if (item.Priority is not null)
             job.ProducerSettings |= ProducerSettings.Priority;
-        job.RunAt = _entry.DueTime(item.DelayMs, item.RunAtMs);
+        job.RunAt = Math.Max(_postponedUntilMs, _entry.DueTime(item.DelayMs, item.RunAtMs));
         int district = _state.DistrictOf(job.RunAt);
         RareFields rare = _jobs.Rare(job);
         long? expireAfterMs = rare.ExpireAfterMs;
@@ -261,6 +264,7 @@ internal sealed class LeaseVerbs(
     private bool TryReinstate(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue)
     {
         bool isValid = IsValidCall(lease, end, out job, out queue, out _wasLate);
+        _postponedUntilMs = _wasLate && job.State == JobState.Scheduled && !job.Has(JobFlags.Retrying) ? job.RunAt : 0L;
         if (_wasLate)
             lifecycle.UndoExpiry(queue, lease.Slot, ref job);
         return isValid;

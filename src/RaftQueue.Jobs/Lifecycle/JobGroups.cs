@@ -39,13 +39,19 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
             return true;
         }
 
-        job.Previous = ++queue.Record.LastTurn;
-        queue.Groups.Wait(group, job.Previous, slot);
+        WaitForTurn(queue, slot, ref job, ++queue.Record.LastTurn);
+        return false;
+    }
+
+    /// <summary>Blocks the job and saves it. Its group's wait list is ordered by <paramref name="turn"/>.</summary>
+    public void WaitForTurn(QueueState queue, long slot, ref JobRecord job, long turn)
+    {
+        job.Previous = turn;
+        queue.Groups.Wait(GroupOf(job), turn, slot);
         job.State = JobState.Blocked;
         states.Enter(queue, slot, job);
         _queues.MarkDirty(queue);
         _jobs.Save(slot, job);
-        return false;
     }
 
     /// <summary>

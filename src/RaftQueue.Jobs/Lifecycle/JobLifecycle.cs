@@ -188,11 +188,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         return true;
     }
 
-    /// <summary>Schedules the retry after a failed attempt. Without an explicit delay, the job's backoff applies.</summary>
-    public void WaitForRetry(QueueState queue, long slot, ref JobRecord job, long? delayMs)
+    /// <summary>
+    /// Schedules the retry after a failed attempt, no earlier than <paramref name="notBeforeMs"/>. Without an explicit delay, the
+    /// job's backoff applies.
+    /// </summary>
+    public void WaitForRetry(QueueState queue, long slot, ref JobRecord job, long? delayMs, long notBeforeMs = 0)
     {
         RetryPolicy retry = _jobs.Rare(job).Retry ?? RetryPolicy.Default;
-        job.RunAt = _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, job.Attempt));
+        job.RunAt = Math.Max(notBeforeMs, _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, job.Attempt)));
         SaveRun(ref job, _state.DistrictOf(job.RunAt));
         _states.Wait(queue, slot, ref job, retry: true);
     }

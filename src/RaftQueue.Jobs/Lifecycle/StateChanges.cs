@@ -151,6 +151,18 @@ internal sealed class StateChanges : JobStorePart
         _queues.MarkDirty(queue);
     }
 
+    /// <summary>
+    /// Blocks a waiting job because a dependency is unmet again. The job leaves its group, because the dependency may be waiting
+    /// in the same group.
+    /// </summary>
+    public void AwaitAgain(QueueState queue, long slot, ref JobRecord job)
+    {
+        Leave(queue, slot, ref job);
+        Groups.LeaveGroup(queue, slot, ref job);
+        job.Version++;
+        Await(queue, slot, ref job);
+    }
+
     /// <summary>Unblocks a job whose dependencies are all met.</summary>
     public void Unblock(QueueState queue, long slot, ref JobRecord job)
     {

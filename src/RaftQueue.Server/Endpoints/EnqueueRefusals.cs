@@ -78,7 +78,7 @@ internal static class EnqueueRefusals
         [
             .. from one in jobs.Take(RequestLimits.MaxErrors)
             let pointer = isSingle ? $"/{field}" : string.Create(CultureInfo.InvariantCulture, $"/jobs/{one.Job}/{field}")
-            let detail = isMissing ? $"Job {one.Other} does not exist or is no longer retained."
+            let detail = isMissing ? $"Job {one.Other} does not exist, is no longer retained, or has moved to another queue."
             : one.Other is null ? "An earlier job in this batch holds the key."
             : $"Job {one.Other} holds the key."
             select new RequestError(pointer, detail, one.Other?.ToString()),

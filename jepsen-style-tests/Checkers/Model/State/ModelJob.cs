@@ -57,6 +57,14 @@ public sealed class ModelJob
     /// </summary>
     public bool HasJoinedGroupEarly { get; set; }
 
+    /// <summary>
+    /// The job's earlier due time, if a replacement let it keep its position in its group. Setting a new due time clears this.
+    /// </summary>
+    public long? DueBeforeReplacement { get; set; }
+
+    /// <summary>The time that determines the job's position in its group.</summary>
+    public long DueInGroupAt => DueBeforeReplacement ?? Math.Max(RunAt, WaitedUntil ?? 0);
+
     /// <summary>The log indexes at which a newer job with the same unique key replaced this job.</summary>
     public List<long> ReplacedAt { get; } = [];
 

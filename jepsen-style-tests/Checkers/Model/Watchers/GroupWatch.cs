@@ -45,11 +45,11 @@ public static class GroupWatch
         ArgumentNullException.ThrowIfNull(job);
         if (HasStarted(job))
             return null; // checked at its first lease; it has occupied a slot of the group since then
-        long dueMs = Math.Min(DueMs(job), nowMs + 1);
+        long dueMs = Math.Min(job.DueInGroupAt, nowMs + 1);
         List<ulong> ahead =
         [
             .. group
-                .Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && DueMs(other) < dueMs)))
+                .Where(other => other != job && (HasStarted(other) || (!other.AwaitsDependencies && other.DueInGroupAt < dueMs)))
                 .Select(other => other.Sequence),
         ];
 
@@ -68,6 +68,4 @@ public static class GroupWatch
 
     private static bool HasStarted(ModelJob job) =>
         job.Attempt > 0 || job.IsReleasedHead || job is { HasJoinedGroupEarly: true, State: not JobState.Blocked };
-
-    private static long DueMs(ModelJob job) => Math.Max(job.RunAt, job.WaitedUntil ?? 0);
 }

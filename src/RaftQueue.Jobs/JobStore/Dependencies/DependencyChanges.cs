@@ -46,6 +46,14 @@ internal sealed class DependencyChanges(
             return;
         }
 
+        // A job with `onDependencyFailure: run` waits for the new run of a retried dependency, unless its own attempts have
+        // begun: such a job must keep its group slot, its backoff and its lease token.
+        if (!job.State.IsFinished() && job.Attempt == 0 && record.Status == DependencyStatus.Pending)
+        {
+            states.AwaitAgain(queue, slot, ref job);
+            return;
+        }
+
         // If this job ended because its dependency failed, and the dependency has been retried, retry this job too. The
         // dependency may already have succeeded without this job seeing it as Pending. The job stays unchanged if its retry is
         // rejected, because its unique key is taken or another dependency is lost.

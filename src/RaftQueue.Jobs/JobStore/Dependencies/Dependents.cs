@@ -13,7 +13,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 {
     private readonly Dependencies _dependencies = state.Dependencies;
 
-    /// <summary>Finds the first dependency that belongs to this shard and does not exist. Other shards are not checked.</summary>
+    /// <summary>Finds the first dependency that does not exist or has moved. Other shards are not checked.</summary>
     /// <param name="dependsOn">See <see cref="DependencyList"/>.</param>
     /// <param name="earlierJobs">How many jobs precede the dependent in its command.</param>
     /// <param name="missing">The missing dependency, if the result is true.</param>
@@ -26,7 +26,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             bool isMissing =
                 missing.Slot == 0
                     ? missing.EarlierJob >= earlierJobs
-                    : IdOf(missing).Shard == _state.Shard && !current.TryTouch(missing.Slot, missing.Sequence, out _, out _);
+                    : IdOf(missing).Shard == _state.Shard && !IsAvailable(IdOf(missing));
             if (isMissing)
                 return true;
         }
@@ -129,6 +129,17 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
+    /// Updates the unmet dependencies of a job with <c>onDependencyFailure: run</c> without waiting for pending notifications.
+    /// Only such a job can count a dependency as met that has been retried since.
+    /// </summary>
+    public void Refresh(long slot, in JobRecord job)
+    {
+        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        for (int i = 0; stored.RunsAfterFailure && i < stored.Count; i++)
+            Track(DependencyLink.OfJob(stored[i], job.Sequence, slot, runsAfterFailure: true), stored[i], out _);
+    }
+
+    /// <summary>
     /// Retains the outcome of a job of this shard for <paramref name="durationMs"/>, as if it had dependents, because a job that
     /// depends on it is about to be enqueued.
     /// </summary>
@@ -143,7 +154,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         for (int i = 0; each.MoveNext(); i++)
         {
             JobId id = IdOf(each.Current) with { Shard = _state.Shard };
-            if (current.TryTouch(id.Slot, id.Sequence, out _, out _))
+            if (IsAvailable(id))
                 Hold(id, JobLimits.DependencyHoldMs);
             else
                 missing.Add(i);
@@ -209,17 +220,32 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         _state.Send(link.Shard, CommandType.DependencyChanged, body.WrittenSpan);
     }
 
+    /// <summary>
+    /// Returns whether a job of this shard can become a dependency. A moved job cannot, because its work runs under another id.
+    /// </summary>
+    private bool IsAvailable(in JobId id) =>
+        current.TryTouch(id.Slot, id.Sequence, out JobRecord job, out _) && _jobs.Rare(job).MovedTo.IsNone;
+
+    /// <summary>Returns whether the job succeeded and its record remains only to hold its unique key.</summary>
+    private bool IsSucceededGhost(in JobId id) =>
+        _jobs.TryLoad(id.Slot, id.Sequence, out JobRecord job)
+        && job.Has(JobFlags.Ghost)
+        && job.State == JobState.Succeeded
+        && !_queues.At(job.Queue).IsDeleted;
+
     private JobId IdOf(in Dependency one) =>
         new(one.Sequence, one.Shard < 0 ? _state.Shard : new ShardId((ushort)one.Shard), one.Slot);
 
     /// <summary>
     /// Returns the slot of the <c>DependencyRecord</c> that tracks the outcome of a job of this shard, creating the record if
-    /// necessary. If the job does not exist, the new record marks it as permanently failed.
+    /// necessary. If the outcome of a removed job is unknown, the new record marks it as permanently failed.
     /// </summary>
     private long FindOrAdd(in JobId id)
     {
         if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id)
             return slot;
+        if (IsSucceededGhost(id))
+            return Add(id, DependencyIndexing.Current, DependencyStatus.Succeeded);
         if (!_state.TryFind(id, out JobRecord job))
             return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);
         DependencyStatus status =

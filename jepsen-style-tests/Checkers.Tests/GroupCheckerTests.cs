@@ -57,6 +57,19 @@ public sealed class GroupCheckerTests
         Expect(holds, "before", history);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void P7OnlyAReplacedJobKeepsItsPositionWithALaterDueTime(bool isReplaced)
+    {
+        HistoryBuilder history = TwoGroupedJobs("g");
+        history.Enqueue(1, (25, 26), 3, created: false).Jobs[0].Replaced = isReplaced;
+        history.Lease(1, (40, 41), 4, 1, runAtMs: 30);
+        history.Ack(1, (42, 43), 5, 1);
+        history.Lease(2, (60, 61), 6, 2, runAtMs: 20);
+        Expect(isReplaced, "before", history);
+    }
+
     private static HistoryBuilder TwoGroupedJobs(string secondGroup)
     {
         HistoryBuilder history = new();

@@ -79,7 +79,7 @@ internal static class Outcomes
             ),
             ResultCode.JobNotFound => new Problem(
                 ProblemCode.JobNotFound,
-                "No job with this id exists, it is no longer retained, or it is a dependency that has moved to another queue."
+                "No job with this id exists, or it is no longer retained."
             ),
             ResultCode.QueueNotFound => new Problem(ProblemCode.QueueNotFound, "No queue with this name exists."),
             ResultCode.WrongState => new Problem(

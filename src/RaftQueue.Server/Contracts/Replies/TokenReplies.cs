@@ -37,11 +37,11 @@ internal static class TokenReplies
         if (result.State == TokenState.Invalid)
         {
             Problem problem = Outcomes.Refused(result.Refusal)!;
-            string what = result.Refusal == ResultCode.JobNotFound ? "/dependsOn" : "";
-            WriteInvalid(
-                reply,
-                result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}: {problem.Detail}") : problem
-            );
+            string what =
+                result.Refusal == ResultCode.JobNotFound
+                    ? "/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
+                    : $": {problem.Detail}";
+            WriteInvalid(reply, result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}") : problem);
             return;
         }
 

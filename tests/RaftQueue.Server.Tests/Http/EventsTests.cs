@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using RaftQueue.Server.Tests.OpenApi;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
@@ -106,8 +107,11 @@ public sealed class EventsTests(TestNode node) : IClassFixture<TestNode>
                 id = line[4..];
             if (line.StartsWith("event: ", StringComparison.Ordinal))
                 type = line[7..];
-            if (line.StartsWith("data: ", StringComparison.Ordinal))
-                return (id, type, JsonNode.Parse(line[6..])!);
+            if (!line.StartsWith("data: ", StringComparison.Ordinal))
+                continue;
+            if (type != "gap")
+                Assert.Empty(OpenApiContract.CheckSchema("JobEvent", Encoding.UTF8.GetBytes(line[6..])));
+            return (id, type, JsonNode.Parse(line[6..])!);
         }
 
         throw new EndOfStreamException();

@@ -6,7 +6,7 @@ using RaftQueue.Server.Hosting;
 namespace RaftQueue.Server.Tests.Support;
 
 /// <summary>A single-node cluster on free loopback ports, with a temporary data directory that is deleted on disposal.</summary>
-public sealed class TestNode : IAsyncLifetime
+public sealed partial class TestNode : IAsyncLifetime
 {
     private readonly string _directory = Path.Combine(Path.GetTempPath(), $"raftqueue-{Guid.NewGuid():N}");
     private readonly Dictionary<string, string?> _extra;
@@ -22,11 +22,7 @@ public sealed class TestNode : IAsyncLifetime
 
     public RaftQueueHost Host => _host!;
 
-    public HttpClient Http { get; } =
-        new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), UseCookies = false })
-        {
-            Timeout = TimeSpan.FromSeconds(60),
-        };
+    public HttpClient Http { get; } = new(CreateHandler()) { Timeout = TimeSpan.FromSeconds(60) };
 
     public async Task InitializeAsync()
     {
@@ -64,6 +60,20 @@ public sealed class TestNode : IAsyncLifetime
         if (Directory.Exists(_directory))
             Directory.Delete(_directory, recursive: true);
     }
+
+    private static HttpMessageHandler CreateHandler()
+    {
+        HttpMessageHandler handler = new SocketsHttpHandler
+        {
+            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            UseCookies = false,
+        };
+        AddResponseValidation(ref handler);
+        return handler;
+    }
+
+    /// <summary>Implemented only in the server's tests. The SQS and Faktory tests also compile this file.</summary>
+    static partial void AddResponseValidation(ref HttpMessageHandler handler);
 
     private Task WaitUntilReadyAsync() =>
         Eventually.TrueAsync(async () => (await Http.GetReplyAsync("/healthz/ready")).Status == 200);

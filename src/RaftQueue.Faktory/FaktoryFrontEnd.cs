@@ -11,14 +11,12 @@ namespace RaftQueue.Faktory;
 /// Thread-safe.
 /// </summary>
 /// <param name="requests">Submits requests to the local node.</param>
-/// <param name="lists">Lists the node's jobs.</param>
 /// <param name="clock">The node's clock.</param>
 /// <param name="limits">The size limits for clients.</param>
 /// <param name="password">The password, or null if none is required.</param>
 /// <param name="stopping">Signaled when the node is stopping, which disconnects idle clients.</param>
 public sealed class FaktoryFrontEnd(
     RetryingRequests requests,
-    JobLists lists,
     IClock clock,
     FaktoryLimits limits,
     FaktoryPassword? password,
@@ -37,7 +35,7 @@ public sealed class FaktoryFrontEnd(
 
     internal CancellationToken Stopping => stopping;
 
-    internal LeasedJobs Leased { get; } = new(requests, lists);
+    internal LeasedJobs Leased { get; } = new(requests);
 
     internal long UptimeSeconds => (clock.MonotonicMicroseconds - _startedAt) / 1_000_000;
 
@@ -75,14 +73,20 @@ public sealed class FaktoryFrontEnd(
     /// Acks, nacks or extends a lease. <paramref name="error"/> applies to a nack, and <paramref name="leaseMs"/> is the new
     /// duration for an extend.
     /// </summary>
-    internal async Task<TokenResult> FinishAsync(CommandType verb, LeaseToken token, byte[]? error = null, long? leaseMs = null)
+    internal async Task<TokenResult> FinishAsync(
+        Caller caller,
+        LeaseVerb verb,
+        LeaseToken token,
+        byte[]? error = null,
+        long? leaseMs = null
+    )
     {
         byte[] text = Encoding.ASCII.GetBytes(token.ToString());
-        return (await requests.FinishAsync(MakeBatch, CancellationToken.None).ConfigureAwait(false))[0];
+        return (await requests.FinishAsync(caller, MakeBatch, CancellationToken.None).ConfigureAwait(false))[0];
 
         TokenBatch MakeBatch()
         {
-            var batch = new TokenBatch(verb, requests.Node.Shards.Count, key: null);
+            var batch = new TokenBatch(verb, requests.Services.ShardCount, key: null);
             batch.Add(text, new LeaseUpdate { Error = error, LeaseMs = leaseMs });
             return batch;
         }

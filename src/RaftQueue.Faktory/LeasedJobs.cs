@@ -5,7 +5,6 @@ using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
-using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory;
 
@@ -14,7 +13,7 @@ namespace RaftQueue.Faktory;
 /// Leases granted by this process are cached. Those granted by another node, or before a restart, are found by scanning the
 /// leased jobs. Thread-safe.
 /// </summary>
-internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : IDisposable
+internal sealed class LeasedJobs(RetryingRequests requests) : IDisposable
 {
     /// <summary>The cache capacity, at about 300 bytes per entry. Leases that do not fit are found by scanning.</summary>
     private const int MaxCachedLeases = 100_000;
@@ -46,29 +45,24 @@ internal sealed class LeasedJobs(RetryingRequests requests, JobLists lists) : ID
     /// empty if the client did not identify itself.
     /// </summary>
     /// <exception cref="FaktoryException">There is no leader.</exception>
-    public async ValueTask<LeaseToken?> FindAsync(string jid, byte[] worker)
+    public async ValueTask<LeaseToken?> FindAsync(Caller caller, string jid, byte[] worker)
     {
         if (_cache.TryGetValue(jid, out Lease? lease) && (worker.Length == 0 || worker.AsSpan().SequenceEqual(lease!.Worker)))
             return lease!.Token;
         var query = new JobQuery(FilterOf(worker), [], JobParts.TagsAndHeaders);
-        foreach (ShardId shard in requests.Node.Shards)
-        {
-            // Job listings read this node's own state, which may lag. A linearizable read first ensures that it includes the
-            // lease.
-            ReadOutcome read = await requests
-                .ReadAsync(
-                    () => requests.Node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true),
-                    CancellationToken.None
-                )
-                .ConfigureAwait(false);
-            if (!read.Decided)
-                throw new FaktoryException(FaktoryException.NoLeader);
-        }
-
+        // Job listings read this node's own state, which may not include the lease yet.
+        if (!await requests.TryCatchUpAsync(caller, CancellationToken.None))
+            throw new FaktoryException(FaktoryException.NoLeader);
         for (JobPosition? next = default(JobPosition); next is { } cursor; )
         {
-            JobPage? page = await lists
-                .ReadAsync(query, new JobListCursor(cursor, NewestFirst: false), JobsPerPage, CancellationToken.None)
+            JobPage? page = await requests
+                .Services.Lists.ReadAsync(
+                    caller,
+                    query,
+                    new JobListCursor(cursor, NewestFirst: false),
+                    JobsPerPage,
+                    CancellationToken.None
+                )
                 .ConfigureAwait(false);
             if (page is null)
                 throw new FaktoryException(FaktoryException.NoLeader);

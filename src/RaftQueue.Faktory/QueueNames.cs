@@ -15,10 +15,6 @@ internal static class QueueNames
 
     private const int PageRows = 1000;
 
-    private static readonly NamedRows Rows = new(
-        static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into)
-    );
-
     public delegate void Visit(scoped in QueueView queue);
 
     public static byte[] Validate(string name)
@@ -30,12 +26,13 @@ internal static class QueueNames
     }
 
     /// <summary>Visits all queues, using this node's local state.</summary>
-    public static async Task ReadAllAsync(Node node, Visit visit)
+    public static async Task ReadAllAsync(QueueService queues, Caller caller, Visit visit)
     {
         string after = "";
         for (bool hasMore = true; hasMore; )
         {
-            ReadOutcome[] reads = await Rows.ReadAsync(node, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
+            ReadOutcome[] reads = await queues
+                .ListAsync(caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
                 .ConfigureAwait(false);
             if (Array.Exists(reads, static read => !read.Decided))
                 throw new FaktoryException("this node has no state yet");

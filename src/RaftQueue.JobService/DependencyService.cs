@@ -15,7 +15,7 @@ public sealed class DependencyService(Node node)
     /// another shard (see <see cref="HoldDependenciesCommand"/>). Adds the jobs that do not exist to <paramref name="missing"/>.
     /// Returns the outcome of a command that did not succeed, or null if all did.
     /// </summary>
-    public async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
+    internal async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {
         ArgumentNullException.ThrowIfNull(missing);
         ILookup<bool, JobId> byExistingShard = jobs.Distinct().ToLookup(job => job.Shard.Value < node.Shards.Count);
@@ -36,7 +36,7 @@ public sealed class DependencyService(Node node)
     /// Reads up to <c>maxRows</c> of a job's dependencies, starting at index <c>first</c>. The result is encoded by
     /// <see cref="JobStore.TryWriteDependencies"/> and includes the total number of dependencies.
     /// </summary>
-    public ValueTask<ReadOutcome> ReadAsync(JobId job, int first, int maxRows, ReadConsistency consistency) =>
+    public ValueTask<ReadOutcome> ReadAsync(Caller caller, JobId job, int first, int maxRows, ReadConsistency consistency) =>
         node.ReadAsync(job.Shard, consistency, (job, first, maxRows), static (store, page, into) =>
             store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into))
         );

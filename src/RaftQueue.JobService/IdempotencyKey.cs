@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.JobService;
@@ -23,20 +22,20 @@ public sealed class IdempotencyKey
         _bodyHash = bodyHash;
     }
 
-    public CommandEnvelope Envelope => new() { ScopedKey = _scopedKey, BodyHash = _bodyHash };
+    internal CommandEnvelope Envelope => new() { ScopedKey = _scopedKey, BodyHash = _bodyHash };
 
     /// <summary>Returns whether the key consists of 1 to 128 printable ASCII characters.</summary>
     public static bool IsValid(string key) => key.Length is >= 1 and <= MaxLength && key.All(c => c is >= ' ' and <= '~');
 
     /// <summary>Hashes a request's idempotency key and body.</summary>
-    /// <param name="caller">The client's name, or empty if it is anonymous.</param>
+    /// <param name="caller">The client that sent the key.</param>
     /// <param name="path">The request path, without the query.</param>
     /// <param name="key">A key that passes <see cref="IsValid"/>.</param>
     /// <param name="body">The body as it was received.</param>
-    public static IdempotencyKey Of(string caller, string path, string key, ReadOnlySpan<byte> body)
+    public static IdempotencyKey Of(Caller caller, string path, string key, ReadOnlySpan<byte> body)
     {
         // None of the three parts can contain a NUL character, so the separator is unambiguous.
-        return new IdempotencyKey(Hash(Encoding.UTF8.GetBytes($"{caller}\0{path}\0{key}")), Hash(body));
+        return new IdempotencyKey(Hash(Encoding.UTF8.GetBytes($"{caller.Name}\0{path}\0{key}")), Hash(body));
     }
 
     /// <summary>Returns the same key with a different body hash.</summary>
@@ -45,7 +44,9 @@ public sealed class IdempotencyKey
     /// <summary>
     /// Derives a separate key for one of several commands that a request produces, so that each is deduplicated independently.
     /// </summary>
-    public IdempotencyKey Part(CommandType command) => new(Hash([.. _scopedKey, (byte)command]), _bodyHash);
+    public IdempotencyKey Part(LeaseVerb verb) => new(Hash([.. _scopedKey, (byte)verb.ToCommand()]), _bodyHash);
+
+    internal static CommandEnvelope EnvelopeOf(IdempotencyKey? key) => key is null ? default : key.Envelope;
 
     private static byte[] Hash(ReadOnlySpan<byte> bytes) => SHA256.HashData(bytes)[..CommandEnvelope.HashBytes];
 }

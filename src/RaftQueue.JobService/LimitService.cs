@@ -15,7 +15,7 @@ public sealed class LimitService(Node node)
     /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, the call
     /// can be repeated to update the rest.
     /// </summary>
-    public async Task<ShardOutcomes> PutAsync(byte[] name, Limit? limit)
+    public async Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
     {
         using var body = new PooledBuffer();
         PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
@@ -26,7 +26,13 @@ public sealed class LimitService(Node node)
         );
     }
 
-    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) =>
+    /// <summary>Reads each shard's first limits after a name, for one page of a listing.</summary>
+    public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
+        NamedRows.ReadAsync(node, consistency, after, limit, static (store, name, rows, maxBytes, into) =>
+            store.WriteLimits(name, rows, maxBytes, into)
+        );
+
+    public Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency) =>
         Task.WhenAll(
             node.Shards.Select(shard =>
                 node.ReadAsync(shard, consistency, name, static (store, wanted, into) =>

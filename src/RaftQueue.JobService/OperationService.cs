@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -11,16 +12,30 @@ namespace RaftQueue.JobService;
 /// </summary>
 public sealed class OperationService(Node node)
 {
+    public Task<ShardOutcomes> PurgeAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
+        BeginAsync(CommandType.Purge, queue, key);
+
+    public Task<ShardOutcomes> RedriveAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
+        BeginAsync(CommandType.Redrive, queue, key);
+
     /// <summary>
-    /// Starts an operation in the queue's shard, or in all shards concurrently if <paramref name="queue"/> is empty. If only some
-    /// shards started it, repeating the call with the same key starts the rest. The command buffer may be reused as soon as this
-    /// method returns its task.
+    /// Starts a bulk change in the shard of its queue, or in all shards concurrently if its filter names no queue. If only some
+    /// shards started it, repeating the call with the same key starts the rest.
     /// </summary>
-    public async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, ReadOnlyMemory<byte> command) =>
-        new(
-            await Task.WhenAll(node.ShardsOf(queue).Select(shard => node.SubmitAsync(shard, type, command.Span).AsTask()))
-                .ConfigureAwait(false)
-        );
+    public async Task<ShardOutcomes> ChangeAsync(Caller caller, BulkChange change) =>
+        new(await Task.WhenAll(ShardsOf(change).Select(shard => BeginPartAsync(shard, change).AsTask())).ConfigureAwait(false));
+
+    internal IReadOnlyList<ShardId> ShardsOf(BulkChange change) => node.ShardsOf(change.Queue);
+
+    internal ValueTask<CommandOutcome> BeginPartAsync(ShardId shard, BulkChange change, CancellationToken aborted = default) =>
+        node.SubmitAsync(shard, CommandType.Bulk, change.Body.Span, aborted);
+
+    private async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, IdempotencyKey? key)
+    {
+        using var body = new PooledBuffer(256);
+        QueueCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), queue);
+        return new([await node.SubmitAsync(QueueName.ShardOf(queue, node.Shards.Count), type, body).ConfigureAwait(false)]);
+    }
 
     /// <summary>
     /// Returns the client-facing id of a purge, redrive or bulk change, which combines the ids that each shard assigned when it
@@ -39,7 +54,7 @@ public sealed class OperationService(Node node)
             }),
         ]);
 
-    public Task<ReadOutcome[]> ReadAsync(OperationName name, ReadConsistency consistency) =>
+    public Task<ReadOutcome[]> ReadAsync(Caller caller, OperationName name, ReadConsistency consistency) =>
         Task.WhenAll(
             name.Parts.Select(part =>
                 node.ReadAsync(part.Shard, consistency, part, static (store, id, into) =>

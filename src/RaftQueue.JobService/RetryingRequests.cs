@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
@@ -11,7 +10,7 @@ namespace RaftQueue.JobService;
 /// process. Thread-safe.
 /// </summary>
 /// <param name="stopping">Signaled when the node is stopping, which ends all retries.</param>
-public class RetryingRequests(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
+public sealed class RetryingRequests(NodeServices services, IClock clock, CancellationToken stopping)
 {
     private const long TimeoutMicroseconds = 20_000_000;
     private const int RetryDelayMs = 100;
@@ -23,27 +22,67 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
     /// </summary>
     private const long MinLeaseMicroseconds = 500_000;
 
-    public Node Node => node;
+    public NodeServices Services => services;
 
     public long UnixMs => clock.WallUnixMs;
 
+    /// <summary>Enqueues jobs, which must have an idempotency key because they may be sent more than once.</summary>
+    public Task<EnqueueOutcome> EnqueueAsync(Caller caller, NewJobs jobs, CancellationToken aborted) =>
+        RetryAsync(
+            () => services.Jobs.EnqueueAsync(caller, jobs, CapacityWaitMs, aborted),
+            static result => IsDecided(result.Outcome),
+            aborted
+        );
+
+    /// <summary>Retries a service call that is safe to apply twice until it has a definite outcome.</summary>
+    public Task<T> SubmitAsync<T>(Func<Task<T>> submit, CancellationToken aborted)
+        where T : ICommandResult =>
+        RetryAsync(() => new ValueTask<T>(submit().WaitAsync(aborted)), static result => IsDecided(result.Outcome), aborted);
+
     /// <summary>
-    /// Enqueues jobs. <paramref name="command"/> is an encoded <see cref="EnqueueCommand"/>, which must have an idempotency key
-    /// because it may be sent more than once.
+    /// Starts a bulk change in one shard after another, and stops at the first shard that fails. Each shard is retried
+    /// separately, so that a shard that has started its part does not start it again.
     /// </summary>
-    public Task<CommandOutcome> EnqueueAsync(byte[] queue, ReadOnlyMemory<byte> command, CancellationToken aborted) =>
-        RetryAsync(() => node.EnqueueAsync(ShardOf(queue), queue, command, CapacityWaitMs, aborted), IsDecided, aborted);
+    public async Task<ShardOutcomes> ChangeAllAsync(Caller caller, BulkChange change, CancellationToken aborted)
+    {
+        var outcomes = new List<CommandOutcome>();
+        foreach (ShardId shard in services.Operations.ShardsOf(change))
+        {
+            outcomes.Add(
+                await RetryAsync(() => services.Operations.BeginPartAsync(shard, change, aborted), IsDecided, aborted)
+                    .ConfigureAwait(false)
+            );
+            if (outcomes[^1] is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
+                break;
+        }
 
-    /// <summary>Submits a command that is safe to apply twice.</summary>
-    public Task<CommandOutcome> SubmitAsync(byte[] queue, CommandType type, byte[] command, CancellationToken aborted) =>
-        SubmitAsync(ShardOf(queue), type, command, aborted);
+        return new ShardOutcomes(outcomes);
+    }
 
-    /// <inheritdoc cref="SubmitAsync(byte[], CommandType, byte[], CancellationToken)"/>
-    public Task<CommandOutcome> SubmitAsync(ShardId shard, CommandType type, byte[] command, CancellationToken aborted) =>
-        RetryAsync(() => node.SubmitAsync(shard, type, command, aborted), IsDecided, aborted);
+    /// <summary>
+    /// Waits until this node's state includes every command that completed before the call. Returns false if a shard has no
+    /// leader.
+    /// </summary>
+    public async Task<bool> TryCatchUpAsync(Caller caller, CancellationToken aborted)
+    {
+        for (int i = 0; i < services.ShardCount; i++)
+        {
+            var shard = new ShardId((ushort)i);
+            ReadOutcome read = await ReadAsync(() => services.Lists.CatchUpAsync(shard, ReadConsistency.Linearizable), aborted)
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
-    public async Task<IReadOnlyList<TokenResult>> FinishAsync(Func<TokenBatch> makeBatch, CancellationToken aborted)
+    public async Task<IReadOnlyList<TokenResult>> FinishAsync(
+        Caller caller,
+        Func<TokenBatch> makeBatch,
+        CancellationToken aborted
+    )
     {
         return await RetryAsync(
                 SendAsync,
@@ -55,7 +94,7 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
         async ValueTask<IReadOnlyList<TokenResult>> SendAsync()
         {
             using TokenBatch batch = makeBatch();
-            return (await leases.FinishAsync(batch).ConfigureAwait(false)).Tokens;
+            return (await services.Leases.FinishAsync(caller, batch).ConfigureAwait(false)).Tokens;
         }
     }
 
@@ -69,14 +108,21 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
     /// </summary>
     /// <param name="createRequest">Creates the request, given the remaining wait in milliseconds.</param>
     /// <param name="aborted">Signaled when the client disconnects.</param>
-    public async Task<LeaseOutcome> LeaseAsync(Func<long, LeaseParameters> createRequest, long waitMs, CancellationToken aborted)
+    public async Task<LeaseOutcome> LeaseAsync(
+        Caller caller,
+        Func<long, LeaseParameters> createRequest,
+        long waitMs,
+        CancellationToken aborted
+    )
     {
         long until = clock.MonotonicMicroseconds + (waitMs * 1000);
         long earliest = clock.MonotonicMicroseconds + MinLeaseMicroseconds;
         while (true)
         {
             long remainingMs = Math.Max(0, (until - clock.MonotonicMicroseconds) / 1000);
-            LeaseOutcome outcome = await leases.LeaseAsync(createRequest(remainingMs), aborted).ConfigureAwait(false);
+            LeaseOutcome outcome = await services
+                .Leases.LeaseAsync(caller, createRequest(remainingMs), aborted)
+                .ConfigureAwait(false);
             if (
                 !IsTransientFailure(outcome.Leased)
                 || clock.MonotonicMicroseconds >= Math.Max(until, earliest)
@@ -96,8 +142,6 @@ public class RetryingRequests(Node node, LeaseService leases, IClock clock, Canc
                     or ResultCode.IdempotencyFull
                     or ResultCode.OperationsFull
             : outcome.Reason != NotAppliedReason.TooLarge;
-
-    protected ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);
 
     private static bool IsDecided(CommandOutcome outcome) =>
         (outcome.Kind == OutcomeKind.Applied && outcome.Code != ResultCode.DuplicateRequest)

@@ -19,11 +19,9 @@ public sealed class ScheduleService(Node node)
     /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so
     /// that it does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
     /// </summary>
-    /// <param name="name">A valid name.</param>
-    /// <param name="queue">The queue that receives its jobs.</param>
-    /// <param name="command">An encoded <see cref="PutScheduleCommand"/>.</param>
-    public async Task<ShardOutcomes> PutAsync(byte[] name, byte[] queue, byte[] command)
+    public async Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
+        (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
         ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
@@ -40,10 +38,29 @@ public sealed class ScheduleService(Node node)
         return new ShardOutcomes([put, .. deleted]);
     }
 
-    public async Task<ShardOutcomes> DeleteAsync(byte[] name) => new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
+    public async Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name) =>
+        new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
 
-    /// <summary>Pauses, resumes or runs a schedule.</summary>
-    public async Task<CommandOutcome> ControlAsync(CommandType type, byte[] name, IdempotencyKey? key)
+    public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
+        new(await ControlAsync(CommandType.PauseSchedule, name, key).ConfigureAwait(false));
+
+    public async Task<ResourceOutcome> ResumeAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
+        new(await ControlAsync(CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
+
+    /// <summary>Enqueues the schedule's job immediately.</summary>
+    public async Task<EnqueueOutcome> RunAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
+        new(await ControlAsync(CommandType.RunSchedule, name, key).ConfigureAwait(false), IsSingle: true);
+
+    /// <summary>Reads each shard's first schedules after a name, for one page of a listing.</summary>
+    public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
+        NamedRows.ReadAsync(node, consistency, after, limit, static (store, name, rows, maxBytes, into) =>
+            store.WriteSchedules(name, rows, maxBytes, into)
+        );
+
+    public Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency) =>
+        ReadAsync(name, node.Shards, consistency);
+
+    private async Task<CommandOutcome> ControlAsync(CommandType type, byte[] name, IdempotencyKey? key)
     {
         byte[] command = Body(name, key);
         CommandOutcome outcome = default;
@@ -56,8 +73,6 @@ public sealed class ScheduleService(Node node)
 
         return outcome;
     }
-
-    public Task<ReadOutcome[]> ReadAsync(byte[] name, ReadConsistency consistency) => ReadAsync(name, node.Shards, consistency);
 
     private async Task<CommandOutcome> PutInShardAsync(ShardId home, byte[] name, byte[] command, bool isPaused)
     {
@@ -82,7 +97,7 @@ public sealed class ScheduleService(Node node)
     {
         for (int round = 0; round < MaxReconcileRounds; round++)
         {
-            ReadOutcome[] reads = await ReadAsync(name, ReadConsistency.Linearizable).ConfigureAwait(false);
+            ReadOutcome[] reads = await ReadAsync(name, node.Shards, ReadConsistency.Linearizable).ConfigureAwait(false);
             if (Array.Exists(reads, static read => !read.Decided))
                 return false;
             ShardId[] holders = [.. node.Shards.Where((_, i) => reads[i].Found)];
@@ -129,7 +144,7 @@ public sealed class ScheduleService(Node node)
     private static byte[] Body(byte[] name, IdempotencyKey? key)
     {
         using var body = new PooledBuffer();
-        ScheduleCommand.Write(new MessagePackWriter(body), key is null ? default : key.Envelope, name);
+        ScheduleCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), name);
         return body.WrittenSpan.ToArray();
     }
 }

@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>The outcomes of a request that was sent to several shards.</summary>
-public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
+public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all) : ICommandResult
 {
     /// <summary>
     /// The outcome to report for the whole request, which is the most severe of the shards' outcomes. "Not found" ranks below
@@ -16,6 +16,8 @@ public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all)
     public int AppliedCount { get; } = all.Count(outcome => Severity(outcome) == 1);
 
     public CommandOutcome[] Decided { get; } = [.. all.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
+
+    CommandOutcome ICommandResult.Outcome => Overall;
 
     private static int Severity(CommandOutcome outcome) =>
         outcome switch

@@ -1,7 +1,5 @@
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Queues;
 
@@ -11,23 +9,23 @@ namespace RaftQueue.Sqs;
 /// Gives the SQS actions access to the RaftQueue cluster: it reads queues, submits commands with retries and converts failures to
 /// SQS errors.
 /// </summary>
-internal sealed class Cluster(Node node, LeaseService leases, IClock clock, CancellationToken stopping)
-    : RetryingRequests(node, leases, clock, stopping)
+internal sealed class Cluster(RetryingRequests requests)
 {
-    public async Task<QueueState> ReadQueueAsync(byte[] queue, ReadConsistency consistency, CancellationToken callerGone)
+    public RetryingRequests Requests => requests;
+
+    public NodeServices Services => requests.Services;
+
+    public async Task<QueueState> ReadQueueAsync(
+        Caller caller,
+        byte[] queue,
+        ReadConsistency consistency,
+        CancellationToken callerGone
+    )
     {
-        ReadOutcome read = await ReadAsync(
-                () =>
-                    Node.ReadAsync(
-                        ShardOf(queue),
-                        consistency,
-                        queue,
-                        static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into)),
-                        callerGone
-                    ),
-                callerGone
-            )
-            .ConfigureAwait(false);
+        ReadOutcome read = await requests.ReadAsync(
+            () => Services.Queues.GetAsync(caller, queue, consistency, callerGone),
+            callerGone
+        );
         if (!read.Decided)
             throw new SqsException(SqsError.Unavailable("Timed out waiting for a leader."));
         return read.Found ? QueueState.Read(queue, read.Result.Span) : QueueState.Empty(queue);

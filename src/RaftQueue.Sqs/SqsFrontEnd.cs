@@ -1,6 +1,4 @@
 using RaftQueue.JobService;
-using RaftQueue.Primitives;
-using RaftQueue.Runtime;
 using RaftQueue.Sqs.Actions;
 using RaftQueue.Sqs.Protocol;
 
@@ -10,13 +8,13 @@ namespace RaftQueue.Sqs;
 /// Serves Amazon SQS clients in both SQS protocols: AWS JSON 1.0 and the older query protocol (forms and XML). Messages are
 /// stored as ordinary jobs. Thread-safe.
 /// </summary>
+/// <param name="requests">Submits requests to the local node.</param>
 /// <param name="limits">The limits on client requests.</param>
-/// <param name="stopping">Cancelled when the node is stopping, which ends all waits.</param>
-public sealed class SqsFrontEnd(Node node, LeaseService leases, IClock clock, SqsLimits limits, CancellationToken stopping)
+public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
 {
     private const string TargetPrefix = "AmazonSQS.";
 
-    private readonly Cluster _cluster = new(node, leases, clock, stopping);
+    private readonly Cluster _cluster = new(requests);
 
     /// <summary>
     /// Returns whether a request finishes work or frees capacity, as DeleteMessage does, and should therefore be admitted under

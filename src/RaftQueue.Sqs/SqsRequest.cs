@@ -1,3 +1,5 @@
+using RaftQueue.JobService;
+
 namespace RaftQueue.Sqs;
 
 /// <summary>An SQS client's request as received over HTTP.</summary>
@@ -33,4 +35,7 @@ public sealed record SqsRequest
 
     /// <summary>Gets the request id that is returned in the response.</summary>
     public required string RequestId { get; init; }
+
+    /// <summary>Gets the client that sent the request.</summary>
+    public required Caller Caller { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -8,6 +9,7 @@ namespace RaftQueue.Faktory.Commands;
 /// <param name="Aborted">Signaled when the client disconnects.</param>
 internal sealed record CommandContext(
     FaktoryFrontEnd FrontEnd,
+    Caller Caller,
     byte[] Worker,
     ReadOnlyMemory<byte> Arguments,
     CancellationToken Aborted

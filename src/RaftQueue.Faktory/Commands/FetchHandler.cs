@@ -3,8 +3,8 @@ using RaftQueue.Faktory.WorkUnits;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
-using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -30,9 +30,11 @@ internal static class FetchHandler
         ];
         if (queues.Length > JobLimits.MaxQueuesPerLease)
             throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
-        LeaseOutcome outcome = await context.FrontEnd.Requests.LeaseAsync(Order, WaitMs, context.Aborted).ConfigureAwait(false);
+        LeaseOutcome outcome = await context
+            .FrontEnd.Requests.LeaseAsync(context.Caller, Order, WaitMs, context.Aborted)
+            .ConfigureAwait(false);
         if (outcome.IsGrant)
-            return await DeliverAsync(context, outcome.Leased).ConfigureAwait(false);
+            return await DeliverAsync(context, outcome);
         // During an outage, a waiting worker gets an empty response instead of an error.
         if (!RetryingRequests.IsTransientFailure(outcome.Leased))
             FaktoryException.ThrowIfFailed(outcome.Leased);
@@ -49,7 +51,7 @@ internal static class FetchHandler
             };
     }
 
-    private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, CommandOutcome leased)
+    private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, LeaseOutcome leased)
     {
         FetchedJob job = Read(leased);
         // The job's own lease duration (reserve_for) is only known now that it has been leased with the default. Faktory workers
@@ -57,30 +59,23 @@ internal static class FetchHandler
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)
         {
             TokenResult extended = await context
-                .FrontEnd.FinishAsync(CommandType.Extend, job.Token, leaseMs: job.ReserveMs)
+                .FrontEnd.FinishAsync(context.Caller, LeaseVerb.Extend, job.Token, leaseMs: job.ReserveMs)
                 .ConfigureAwait(false);
             if (extended.State == TokenState.LeaseLost)
                 return Reply.Null;
         }
 
-        if (context.Aborted.IsCancellationRequested)
-        {
-            context.FrontEnd.Requests.Node.Revoke(leased.Shard, leased.Result.Span);
+        if (context.FrontEnd.Requests.Services.Leases.RevokeIfAbandoned(context.Caller, leased, context.Aborted))
             return Reply.Null;
-        }
-
         context.FrontEnd.Leased.Add(job, context.Worker);
         return Reply.Json(job.Json.Span);
     }
 
-    private static FetchedJob Read(in CommandOutcome leased)
+    private static FetchedJob Read(LeaseOutcome outcome)
     {
-        GrantView grant = default;
-        bool isRead =
-            CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)
-            && result.Body.TryReadArrayHeader(out _)
-            && GrantView.TryRead(ref result.Body, out grant);
+        MessagePackReader grants = outcome.OpenGrants();
+        bool isRead = grants.TryReadArrayHeader(out _) & GrantView.TryRead(ref grants, out GrantView grant);
         Invariant.That(isRead, "the result of a lease can be read");
-        return FetchedJob.Read(leased.Shard, grant);
+        return FetchedJob.Read(outcome.Leased.Shard, grant);
     }
 }

@@ -21,7 +21,7 @@ internal static class InfoHandler
             failed = 0,
             succeeded = 0;
         await QueueNames
-            .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+            .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
             {
                 queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
                 for (int i = 0; i < states.Length; i++)

@@ -2,9 +2,8 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Protocol;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -47,23 +46,20 @@ internal static class MutateHandler
 
     /// <summary>Starts a bulk operation on the jobs that match a filter.</summary>
     public static Task ChangeAsync(CommandContext context, BulkAction action, in JobFilter filter) =>
-        SendAsync(context, context.FrontEnd.Requests.Node.ShardsOf(filter.Queue), CommandOf(action, filter));
+        SendAsync(context, ChangeOf(action, filter));
 
-    private static byte[] CommandOf(BulkAction action, in JobFilter filter)
+    private static BulkChange ChangeOf(BulkAction action, in JobFilter filter)
     {
-        using var command = new PooledBuffer(512);
-        BulkCommand.Write(new MessagePackWriter(command), default, action, filter);
-        return command.WrittenSpan.ToArray();
+        using var buffer = new PooledBuffer(512);
+        var change = new BulkChange(buffer, key: null, action, filter);
+        change.Detach();
+        return change;
     }
 
-    private static async Task SendAsync(CommandContext context, IReadOnlyList<ShardId> shards, byte[] command)
+    private static async Task SendAsync(CommandContext context, BulkChange change)
     {
-        foreach (ShardId shard in shards)
-            FaktoryException.ThrowIfFailed(
-                await context
-                    .FrontEnd.Requests.SubmitAsync(shard, CommandType.Bulk, command, CancellationToken.None)
-                    .ConfigureAwait(false)
-            );
+        ShardOutcomes started = await context.FrontEnd.Requests.ChangeAllAsync(context.Caller, change, CancellationToken.None);
+        FaktoryException.ThrowIfFailed(started.Overall);
     }
 
     /// <summary>Returns the job type to filter by, or an empty string for all types.</summary>

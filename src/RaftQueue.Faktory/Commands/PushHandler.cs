@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Protocol;
 using RaftQueue.Faktory.WorkUnits;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
@@ -71,21 +70,23 @@ internal static class PushHandler
         // Use a hash of the Faktory command's arguments as the idempotency key. A client that lost the response resends the same
         // arguments. Different pushes get different keys, because the arguments include the job ids.
         string line = Convert.ToHexStringLower(SHA256.HashData(context.Arguments.Span));
-        IdempotencyKey key = IdempotencyKey.Of("", $"faktory/{part}", line, body: default);
-        return FaktoryException.ErrorOf(
-            await context
-                .FrontEnd.Requests.EnqueueAsync(queue, CommandOf(queue, jobs, key), CancellationToken.None)
-                .ConfigureAwait(false)
+        IdempotencyKey key = IdempotencyKey.Of(context.Caller, $"faktory/{part}", line, body: default);
+        EnqueueOutcome result = await context.FrontEnd.Requests.EnqueueAsync(
+            context.Caller,
+            JobsOf(queue, jobs, key),
+            CancellationToken.None
         );
+        return FaktoryException.ErrorOf(result.Outcome);
     }
 
-    private static ReadOnlyMemory<byte> CommandOf(byte[] queue, PushedJob[] jobs, IdempotencyKey key)
+    private static NewJobs JobsOf(byte[] queue, PushedJob[] pushed, IdempotencyKey key)
     {
-        using var command = new PooledBuffer();
-        var writer = new MessagePackWriter(command);
-        EnqueueCommand.WriteStart(writer, key.Envelope, queue, single: false, jobs.Length);
-        foreach (PushedJob job in jobs)
-            job.Write(writer);
-        return command.Detach();
+        using var buffer = new PooledBuffer();
+        var builder = new EnqueueBuilder(buffer, queue, key, isSingle: false);
+        foreach (PushedJob job in pushed)
+            job.AddTo(ref builder);
+        NewJobs jobs = builder.Finish();
+        jobs.Detach();
+        return jobs;
     }
 }

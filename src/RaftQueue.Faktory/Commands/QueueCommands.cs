@@ -2,10 +2,8 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Protocol;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
-using RaftQueue.MessagePack;
-using RaftQueue.Runtime;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -22,7 +20,7 @@ internal static class QueueCommands
             return await GetLatencyAsync(context, names).ConfigureAwait(false);
         if (names.Contains("*"))
             await QueueNames
-                .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+                .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
                     names.Add(Encoding.ASCII.GetString(queue.Name))
                 )
                 .ConfigureAwait(false);
@@ -48,24 +46,16 @@ internal static class QueueCommands
             return;
         }
 
-        CommandType type = verb switch
+        QueueService queues = context.FrontEnd.Requests.Services.Queues;
+        Func<Task<ResourceOutcome>> submit = verb switch
         {
-            "PAUSE" => CommandType.Pause,
-            "RESUME" => CommandType.Resume,
+            "PAUSE" => () => queues.PauseAsync(context.Caller, queue, key: null),
+            "RESUME" => () => queues.ResumeAsync(context.Caller, queue, key: null),
             _ => throw new FaktoryException("QUEUE supports the subcommands PAUSE, RESUME, REMOVE and LATENCY"),
         };
-        CommandOutcome outcome = await context
-            .FrontEnd.Requests.SubmitAsync(queue, type, CommandOf(queue), CancellationToken.None)
-            .ConfigureAwait(false);
-        if (outcome.Code != ResultCode.QueueNotFound)
-            FaktoryException.ThrowIfFailed(outcome);
-    }
-
-    private static byte[] CommandOf(byte[] queue)
-    {
-        using var command = new PooledBuffer(256);
-        QueueCommand.Write(new MessagePackWriter(command), default, queue);
-        return command.WrittenSpan.ToArray();
+        ResourceOutcome result = await context.FrontEnd.Requests.SubmitAsync(submit, CancellationToken.None);
+        if (result.Outcome.Code != ResultCode.QueueNotFound)
+            FaktoryException.ThrowIfFailed(result.Outcome);
     }
 
     /// <summary>Returns how many seconds the oldest ready job of each queue has waited.</summary>
@@ -76,7 +66,7 @@ internal static class QueueCommands
         foreach (string name in names.Where(static name => name != "*"))
             latencies[name] = 0;
         await QueueNames
-            .ReadAllAsync(context.FrontEnd.Requests.Node, (scoped in QueueView queue) =>
+            .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
             {
                 string name = Encoding.ASCII.GetString(queue.Name);
                 if (names.Contains("*") || names.Contains(name))

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Commands;
 using RaftQueue.Jobs;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Faktory.Protocol;
 
@@ -116,7 +117,9 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
                         : $"the line is too long; the limit is {maxBytes} bytes"
                 );
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
-            return await command.RunAsync(new CommandContext(frontEnd, _worker, arguments, client.Closed)).ConfigureAwait(false);
+            return await command
+                .RunAsync(new CommandContext(frontEnd, Caller.Anonymous, _worker, arguments, client.Closed))
+                .ConfigureAwait(false);
         }
         catch (FaktoryException exception)
         {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Protocol;
 using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Faktory.WorkUnits;
@@ -68,8 +69,8 @@ internal sealed class PushedJob
             ? new PushedJob(job, limits)
             : throw new FaktoryException("a job must be a JSON object");
 
-    /// <summary>Writes the equivalent RaftQueue job.</summary>
-    public void Write(in MessagePackWriter writer)
+    /// <summary>Adds the equivalent RaftQueue job.</summary>
+    public void AddTo(ref EnqueueBuilder builder)
     {
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
@@ -78,7 +79,7 @@ internal sealed class PushedJob
         headers.WriteMapHeader(1);
         headers.WriteString(PreservedFields.Header);
         headers.WriteString(_preservedFields);
-        new JobSpec
+        var job = new JobSpec
         {
             PayloadKind = PayloadKind.Json,
             Payload = _arguments,
@@ -89,7 +90,8 @@ internal sealed class PushedJob
             Retry = Backoff,
             // In Faktory, a failed job with "retry": 0 is discarded, and one with "retry": -1 is retained as dead.
             KeepDeadMs = _retries == 0 ? 0 : null,
-        }.Write(writer);
+        };
+        builder.Add(job);
     }
 
     /// <summary>

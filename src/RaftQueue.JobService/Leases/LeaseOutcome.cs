@@ -1,4 +1,6 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
@@ -9,4 +11,10 @@ namespace RaftQueue.JobService;
 public readonly record struct LeaseOutcome(CommandOutcome Leased, IReadOnlyList<TokenResults> Finished)
 {
     public bool IsGrant => Leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
+
+    /// <summary>Whether the request had an idempotency key, so that a retry can receive the same jobs.</summary>
+    internal bool HasKey { get; init; }
+
+    /// <summary>Returns a reader that is positioned at the array of <see cref="GrantView"/> of a grant.</summary>
+    public MessagePackReader OpenGrants() => CommandOutcomes.BodyOf(Leased);
 }

@@ -29,12 +29,12 @@ public ref struct LeaseUpdate
     /// <summary>The jobs to enqueue atomically, as an array of <see cref="FollowUp"/> items. Empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
-    /// <summary>Writes this update as an item of the given command type.</summary>
-    internal readonly void Write(CommandType verb, LeaseReference lease, MessagePackWriter writer)
+    /// <summary>Writes this update as an item of the given operation's command.</summary>
+    internal readonly void Write(LeaseVerb verb, LeaseReference lease, MessagePackWriter writer)
     {
         switch (verb)
         {
-            case CommandType.Ack:
+            case LeaseVerb.Ack:
                 new AckItem
                 {
                     Lease = lease,
@@ -42,7 +42,7 @@ public ref struct LeaseUpdate
                     FollowUps = FollowUps,
                 }.Write(writer);
                 break;
-            case CommandType.Nack:
+            case LeaseVerb.Nack:
                 new NackItem
                 {
                     Lease = lease,
@@ -52,7 +52,7 @@ public ref struct LeaseUpdate
                     FollowUps = FollowUps,
                 }.Write(writer);
                 break;
-            case CommandType.Extend:
+            case LeaseVerb.Extend:
                 new ExtendItem
                 {
                     Lease = lease,
@@ -60,7 +60,7 @@ public ref struct LeaseUpdate
                     Progress = Json,
                 }.Write(writer);
                 break;
-            case CommandType.Release:
+            case LeaseVerb.Release:
                 new ReleaseItem { Lease = lease, DelayMs = Job.DelayMs }.Write(writer);
                 break;
             default:

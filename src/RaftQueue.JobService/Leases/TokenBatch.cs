@@ -10,12 +10,12 @@ namespace RaftQueue.JobService;
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="expectedBytes">The estimated total size of the commands.</param>
-public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
+public sealed class TokenBatch(LeaseVerb verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
 {
     private readonly List<ShardId?> _tokenShards = [];
     private readonly SortedDictionary<ushort, ShardTokens> _byShard = [];
 
-    public CommandType Verb => verb;
+    public LeaseVerb Verb => verb;
 
     /// <summary>
     /// The shard of each lease token, in the order in which the tokens were added. Null for a token that is not sent to any shard
@@ -74,12 +74,12 @@ public sealed class TokenBatch(CommandType verb, int shards, IdempotencyKey? key
         public ShardTokens(IdempotencyKey? key, int expectedBytes)
         {
             var writer = new MessagePackWriter(_body);
-            TokenCommand.WriteStart(writer, key is null ? default : key.Envelope, ushort.MaxValue);
+            TokenCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), ushort.MaxValue);
             _header = _body.Length - MessagePackPatching.HeaderBytes;
             _body.Reserve(expectedBytes);
         }
 
-        public void Add(CommandType verb, LeaseReference lease, scoped in LeaseUpdate update)
+        public void Add(LeaseVerb verb, LeaseReference lease, scoped in LeaseUpdate update)
         {
             update.Write(verb, lease, new MessagePackWriter(_body));
             _count++;

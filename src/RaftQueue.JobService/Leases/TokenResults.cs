@@ -26,7 +26,7 @@ public sealed class TokenResults
         );
     }
 
-    public CommandType Verb { get; }
+    public LeaseVerb Verb { get; }
 
     /// <summary>The result for each token, in the order in which they were added.</summary>
     public IReadOnlyList<TokenResult> Tokens => _tokens;
@@ -96,7 +96,7 @@ public sealed class TokenResults
 
     private TokenResult ReadRow(ref MessagePackReader body)
     {
-        if (Verb == CommandType.Extend)
+        if (Verb == LeaseVerb.Extend)
         {
             Invariant.That(ExtendRow.TryRead(ref body, out ExtendRow row), "a result row of an extend can be read");
             return new TokenResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested);

@@ -6,7 +6,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>Lists the workers whose lease requests are waiting for a job, with the queues that they poll.</summary>
-public static class WaitingWorkers
+internal static class WaitingWorkers
 {
     /// <summary>
     /// Collects the waiting workers from all nodes that respond before <paramref name="timeoutToken"/> is signaled.

@@ -27,6 +27,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     /// The case-insensitive text to search for, in which <c>#</c> matches an id or number. Empty for all jobs.
     /// </param>
     public static async Task<DeadReasons?> CountAsync(
+        Caller caller,
         JobLists lists,
         JobQuery query,
         string text,
@@ -37,7 +38,7 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         for (JobPosition? next = JobPosition.End; next is { } cursor; )
         {
             JobPage? page = await lists
-                .ReadAsync(query, new JobListCursor(cursor, NewestFirst: true), JobsPerPage, cancellationToken)
+                .ReadAsync(caller, query, new JobListCursor(cursor, NewestFirst: true), JobsPerPage, cancellationToken)
                 .ConfigureAwait(false);
             if (page is null)
                 return null;

@@ -6,13 +6,19 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>A feed of job events, in the order in which this node applies them. Each reader has its own instance.</summary>
-/// <param name="node">The local node.</param>
-/// <param name="queue">The queue to follow, or empty for all queues.</param>
-public sealed class EventFeed(Node node, byte[] queue)
+public sealed class EventFeed
 {
     private const int EventsPerRead = 1_000;
 
-    private readonly FollowedShard[] _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
+    private readonly Node _node;
+    private readonly byte[] _queue;
+    private readonly FollowedShard[] _shards;
+
+    internal EventFeed(Node node, byte[] queue)
+    {
+        (_node, _queue) = (node, queue);
+        _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
+    }
 
     /// <summary>
     /// The feed's position in each shard, from which any node can resume. Null if the feed starts with the next event and this
@@ -46,7 +52,7 @@ public sealed class EventFeed(Node node, byte[] queue)
     public async ValueTask StartAsync()
     {
         foreach (FollowedShard shard in _shards.Where(shard => shard.Position is null))
-            await shard.ReadAsync(node).ConfigureAwait(false);
+            await shard.ReadAsync(_node).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -58,13 +64,13 @@ public sealed class EventFeed(Node node, byte[] queue)
         bool hasMore = false;
         foreach (FollowedShard shard in _shards)
         {
-            hasMore |= await shard.ReadAsync(node).ConfigureAwait(false);
+            hasMore |= await shard.ReadAsync(_node).ConfigureAwait(false);
             if (shard.HasGap)
                 into.Add((null, PositionText()));
             foreach (JobEvent jobEvent in shard.Events)
             {
                 shard.Position = jobEvent.Position;
-                if (queue.Length == 0 || queue.AsSpan().SequenceEqual(jobEvent.Queue))
+                if (_queue.Length == 0 || _queue.AsSpan().SequenceEqual(jobEvent.Queue))
                     into.Add((jobEvent, PositionText()));
             }
 

@@ -25,13 +25,20 @@ public sealed class JobLists(Node node) : IDisposable
     /// Waits until this node's state is current enough for the requested read consistency. The pages of the job listing are then
     /// read from that state.
     /// </summary>
-    public Task<ReadOutcome[]> CatchUpAsync(JobQuery query, ReadConsistency consistency) =>
-        Task.WhenAll(
-            node.ShardsOf(query.Queue).Select(shard => node.ReadAsync(shard, consistency, 0, static (_, _, _) => true).AsTask())
-        );
+    public Task<ReadOutcome[]> CatchUpAsync(Caller caller, JobQuery query, ReadConsistency consistency) =>
+        Task.WhenAll(node.ShardsOf(query.Queue).Select(shard => CatchUpAsync(shard, consistency).AsTask()));
+
+    internal ValueTask<ReadOutcome> CatchUpAsync(ShardId shard, ReadConsistency consistency) =>
+        node.ReadAsync(shard, consistency, 0, static (_, _, _) => true);
 
     /// <summary>Returns the next page after a cursor, or null if this node can no longer serve reads.</summary>
-    public async Task<JobPage?> ReadAsync(JobQuery query, JobListCursor after, int limit, CancellationToken cancellationToken)
+    public async Task<JobPage?> ReadAsync(
+        Caller caller,
+        JobQuery query,
+        JobListCursor after,
+        int limit,
+        CancellationToken cancellationToken
+    )
     {
         if (
             await _search.FindAsync(query.Filter, node.ShardsOf(query.Queue), after, cancellationToken).ConfigureAwait(false)

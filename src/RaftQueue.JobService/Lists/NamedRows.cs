@@ -10,8 +10,7 @@ namespace RaftQueue.JobService;
 /// A listing across all shards, ordered by name, such as that of queues or schedules. Each row is an array that starts with its
 /// name.
 /// </summary>
-/// <param name="writeRows">Writes consecutive rows after a name, until it reaches the row limit or the byte limit.</param>
-public sealed class NamedRows(NamedRows.WriteRows writeRows)
+public static class NamedRows
 {
     /// <summary>
     /// The approximate maximum size of one page of a listing. A size limit is needed because individual rows can be large. The
@@ -19,13 +18,20 @@ public sealed class NamedRows(NamedRows.WriteRows writeRows)
     /// </summary>
     private const int PageBytes = 512 * 1024;
 
-    public delegate int WriteRows(JobStore store, ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into);
+    /// <summary>Writes consecutive rows after a name, until it reaches the row limit or the byte limit.</summary>
+    internal delegate int WriteRows(JobStore store, ReadOnlySpan<byte> afterName, int limit, int maxBytes, PooledBuffer into);
 
     /// <summary>
     /// Reads the first rows whose names sort after <c>after</c> from each shard. <c>Merge</c> combines them into one page of the
     /// listing.
     /// </summary>
-    public Task<ReadOutcome[]> ReadAsync(Node node, ReadConsistency consistency, byte[] after, int limit) =>
+    internal static Task<ReadOutcome[]> ReadAsync(
+        Node node,
+        ReadConsistency consistency,
+        byte[] after,
+        int limit,
+        WriteRows writeRows
+    ) =>
         Task.WhenAll(
             node.Shards.Select(shard =>
                 node.ReadAsync(shard, consistency, (after, limit, writeRows), static (store, rows, into) =>

@@ -10,7 +10,7 @@ public static class Throughput
     /// <summary>
     /// Reads the counts from the node's local state. <paramref name="untilMs"/> is the end of the last interval, in Unix ms.
     /// </summary>
-    public static Task<ReadOutcome[]> ReadAsync(Node node, long untilMs) =>
+    internal static Task<ReadOutcome[]> ReadAsync(Node node, long untilMs) =>
         Task.WhenAll(
             node.Shards.Select(shard =>
                 node.ReadAsync(shard, ReadConsistency.Stale, untilMs, static (store, until, into) =>

@@ -5,6 +5,7 @@ using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -43,11 +44,14 @@ internal static class DeadReasonsEndpoint
             return Outcomes.Refused(ResultCode.QueueNotFound);
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
         context.ReleaseScratch();
-        JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided)
+        JobLists lists = context.Services.Lists;
+        if (
+            context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency).ConfigureAwait(false)) is
+            { } undecided
+        )
             return undecided;
         DeadReasons? counted = await DeadReasons
-            .CountAsync(lists, jobQuery, text, context.Http.RequestAborted)
+            .CountAsync(context.Caller, lists, jobQuery, text, context.Http.RequestAborted)
             .ConfigureAwait(false);
         if (counted is null)
             return Outcomes.WithoutState;

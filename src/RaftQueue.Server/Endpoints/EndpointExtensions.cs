@@ -1,13 +1,15 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>Helpers for the endpoints that are not a <see cref="CommandEndpoint{TRequest}"/>.</summary>
+/// <summary>Helpers that the endpoints share.</summary>
 internal static class EndpointExtensions
 {
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
@@ -28,6 +30,27 @@ internal static class EndpointExtensions
         byte[] content = new byte[stream.Length];
         stream.ReadExactly(content);
         return content;
+    }
+
+    /// <summary>
+    /// Releases the request's buffers, waits for the result of a service call and responds. <paramref name="write"/> is called
+    /// only if the command succeeded. <paramref name="refusal"/> may return a more specific problem for a result code.
+    /// </summary>
+    public static async Task<Problem?> RespondAsync<TResult>(
+        this RequestContext context,
+        Task<TResult> sent,
+        Func<RequestContext, TResult, Task<Problem?>> write,
+        Func<ResultCode, Problem?>? refusal = null
+    )
+        where TResult : ICommandResult
+    {
+        context.ReleaseScratch();
+        TResult result = await sent;
+        CommandOutcome outcome = result.Outcome;
+        if (Outcomes.Undecided(outcome) is { } undecided)
+            return undecided;
+        context.MarkDecided(outcome);
+        return refusal?.Invoke(outcome.Code) ?? Outcomes.Refused(outcome.Code) ?? await write(context, result);
     }
 
     /// <summary>

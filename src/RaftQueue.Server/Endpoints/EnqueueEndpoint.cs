@@ -1,10 +1,9 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
-using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 
@@ -31,52 +30,22 @@ internal static class EnqueueEndpoint
         if (context.Parse(request) is { } invalid)
             return invalid;
 
-        ShardId shard = QueueName.ShardOf(queue, context.Server.Shards);
-        List<(int Job, JobId Id)> missing = [];
-        if (
-            request.Dependencies.Count > 0
-            && await EnqueueRefusals.FindMissingAsync(context, request, shard, missing).ConfigureAwait(false) is { } undecided
-        )
-            return undecided;
-        if (missing.Count > 0)
-        {
-            // Some of the job's dependencies do not exist. Submit the command with placeholders for them instead of rejecting the
-            // request here, because only the shard knows whether the request is a retry of a successful one or a duplicate of an
-            // existing unique job.
-            context.Parse(
-                new EnqueueRequest(
-                    context.Server.Limits,
-                    context.Scratch,
-                    queue,
-                    key,
-                    trace,
-                    missing.Select(one => one.Id).ToHashSet()
-                )
-            );
-        }
-
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.
-        if (context.Node.WaitsWhenFull(shard, queue) && !context.TryRetainBody())
+        JobsService jobs = context.Services.Jobs;
+        if (jobs.WaitsWhenFull(context.Caller, queue) && !context.TryRetainBody())
             waitMs = 0;
-        ValueTask<CommandOutcome> sent = context.Node.EnqueueAsync(
-            shard,
-            queue,
-            context.Scratch.Command.Detach(),
-            waitMs,
-            context.Http.RequestAborted
-        );
+        ValueTask<EnqueueOutcome> sent = jobs.EnqueueAsync(context.Caller, request.Jobs!, waitMs, context.Http.RequestAborted);
         context.ReleaseScratch();
-        CommandOutcome outcome = await sent.ConfigureAwait(false);
-        if (Outcomes.Undecided(outcome) is { } unresolved)
-            return unresolved;
-        context.MarkDecided(outcome);
-        return EnqueueRefusals.Of(request.IsSingle, outcome, missing)
-            ?? await WriteAsync(context, request.IsSingle, outcome).ConfigureAwait(false);
+        EnqueueOutcome result = await sent;
+        if (Outcomes.Undecided(result.Outcome) is { } undecided)
+            return undecided;
+        context.MarkDecided(result.Outcome);
+        return EnqueueRefusals.Of(result) ?? await WriteAsync(context, result);
     }
 
     /// <summary>Writes the result of an enqueue, which for a single job is the job itself.</summary>
-    public static async Task<Problem?> WriteAsync(RequestContext context, bool isSingle, CommandOutcome outcome)
+    public static async Task<Problem?> WriteAsync(RequestContext context, EnqueueOutcome result)
     {
         ReplyWriter reply = context.Server.Replies.Get();
         try
@@ -84,16 +53,13 @@ internal static class EnqueueEndpoint
             reply.Start(context.ReplyFormat);
             JobId id = default;
             bool created = false;
-            bool isRead =
-                CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-                && (
-                    isSingle
-                        ? JobReplies.TryWriteSingle(reply, outcome.Shard, ref result.Body, out id, out created)
-                        : JobReplies.TryWriteBatch(reply, outcome.Shard, ref result.Body, out created)
-                );
+            MessagePackReader body = result.OpenJobs();
+            bool isRead = result.IsSingle
+                ? JobReplies.TryWriteSingle(reply, result.Outcome.Shard, ref body, out id, out created)
+                : JobReplies.TryWriteBatch(reply, result.Outcome.Shard, ref body, out created);
             Invariant.That(isRead, "the result of an enqueue can be read");
             reply.Finish();
-            if (isSingle && created)
+            if (result.IsSingle && created)
                 context.Http.Response.Headers.Location = $"/v1/jobs/{id}";
             await ReplySender
                 .SendAsync(context.Http.Response, created ? StatusCodes.Status201Created : StatusCodes.Status200OK, reply)

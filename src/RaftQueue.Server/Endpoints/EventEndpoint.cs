@@ -6,6 +6,7 @@ using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -30,7 +31,7 @@ internal static class EventEndpoint
             return unknown;
         if (queue.Length > 0 && !QueueName.IsValid(queue))
             return Problem.Invalid($"{LeaseRequest.NameRule}.");
-        var feed = new EventFeed(context.Node, queue);
+        EventFeed feed = context.Services.Activity.Follow(context.Caller, queue);
         string last = context.Http.Request.Headers["Last-Event-ID"].ToString();
         if (last.Length > 0 && !feed.TryResumeFrom(last))
             return Problem.Invalid("Last-Event-ID must be the id of an event of this stream.");

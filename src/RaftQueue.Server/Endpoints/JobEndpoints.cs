@@ -4,13 +4,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -25,38 +23,15 @@ internal static class JobEndpoints
         "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
-    private static readonly CommandEndpoint<JobId> Cancel = new(CommandType.Cancel, BodyKind.None)
-    {
-        Parse = ParseCancelOrRetry,
-        Write = WriteJobAsync,
-    };
-
-    private static readonly CommandEndpoint<JobId> Retry = new(CommandType.Retry, BodyKind.NoFields)
-    {
-        Parse = ParseCancelOrRetry,
-        Refusal = static (_, outcome) =>
-            outcome.Code == ResultCode.WrongState
-                ? new Problem(ProblemCode.WrongState, NotRetriable)
-                : Outcomes.Refused(outcome.Code),
-        Write = WriteJobAsync,
-    };
-
-    private static readonly CommandEndpoint<ChangedFields> Change = new(CommandType.Change, BodyKind.Json)
-    {
-        Parse = ParseChange,
-        Refusal = Refusal,
-        Write = WriteJobAsync,
-    };
-
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapPost("/v1/queues/{queue}/jobs", server.Handle(WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync));
         routes.MapGetAndHead("/v1/jobs", server.Handle(WorkLane.NewWork, JobListing.ListAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(WorkLane.NewWork, GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/dependencies", server.Handle(WorkLane.NewWork, ListDependenciesAsync));
-        routes.MapPatch("/v1/jobs/{id}", Change.For(server));
-        routes.MapDelete("/v1/jobs/{id}", Cancel.For(server));
-        routes.MapPost("/v1/jobs/{id}/retry", Retry.For(server));
+        routes.MapPatch("/v1/jobs/{id}", server.Handle(WorkLane.NewWork, ChangeAsync));
+        routes.MapDelete("/v1/jobs/{id}", server.Handle(WorkLane.Finishing, CancelAsync));
+        routes.MapPost("/v1/jobs/{id}/retry", server.Handle(WorkLane.NewWork, RetryAsync));
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -73,12 +48,14 @@ internal static class JobEndpoints
             context.Server.Stopping
         );
         ReadOutcome read = await context
-            .Node.ReadJobAsync(id, true, waitMs, consistency, waitMs > 0 ? cancellation.Token : default)
+            .Services.Jobs.GetAsync(context.Caller, id, waitMs, consistency, waitMs > 0 ? cancellation.Token : default)
             .ConfigureAwait(false);
         context.Http.RequestAborted.ThrowIfCancellationRequested();
         // If the node is stopping, respond with the job's current state.
         if (cancellation.IsCancellationRequested && !read.Decided)
-            read = await context.Node.ReadJobAsync(id, true, 0, consistency).ConfigureAwait(false);
+            read = await context
+                .Services.Jobs.GetAsync(context.Caller, id, 0, consistency, CancellationToken.None)
+                .ConfigureAwait(false);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
@@ -105,7 +82,9 @@ internal static class JobEndpoints
             return error;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        ReadOutcome read = await context.Server.Dependencies.ReadAsync(id, first, limit, consistency).ConfigureAwait(false);
+        ReadOutcome read = await context
+            .Services.Dependencies.ReadAsync(context.Caller, id, first, limit, consistency)
+            .ConfigureAwait(false);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
@@ -117,30 +96,40 @@ internal static class JobEndpoints
             .ConfigureAwait(false);
     }
 
-    private static Problem? ParseCancelOrRetry(RequestContext context, IdempotencyKey? key, out ShardId shard, out JobId id)
+    private static async Task<Problem?> CancelAsync(RequestContext context)
     {
-        shard = default;
-        id = default;
-        // Query parameters are normally rejected when the body is read, but a DELETE has no body.
         if (context.RefuseQuery() is { } unknown)
             return unknown;
         if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
-        if (!TryReadId(context, out id))
+        if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        shard = id.Shard;
-        CancelOrRetryCommand.Write(
-            new MessagePackWriter(context.Scratch.Command),
-            key is null ? default : key.Envelope,
-            id,
-            version
-        );
-        return null;
+        return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version), WriteJobAsync);
     }
 
-    private static Problem? ParseChange(RequestContext context, IdempotencyKey? key, out ShardId shard, out ChangedFields changed)
+    private static async Task<Problem?> RetryAsync(RequestContext context)
     {
-        (shard, changed) = (default, default);
+        if (await context.ReceiveNoFieldsAsync() is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
+        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+            return problem;
+        if (!TryReadId(context, out JobId id))
+            return Outcomes.Refused(ResultCode.JobNotFound);
+        return await context.RespondAsync(
+            context.Services.Jobs.RetryAsync(context.Caller, id, version, key),
+            WriteJobAsync,
+            static code => code == ResultCode.WrongState ? new Problem(ProblemCode.WrongState, NotRetriable) : null
+        );
+    }
+
+    private static async Task<Problem?> ChangeAsync(RequestContext context)
+    {
+        if (await context.ReceiveAsync() is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
         if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
@@ -148,17 +137,20 @@ internal static class JobEndpoints
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        (shard, changed) = (id.Shard, request.Changed);
-        return null;
+        return await context.RespondAsync(
+            context.Services.Jobs.ChangeAsync(context.Caller, request.Change!),
+            WriteJobAsync,
+            code => Refusal(request.Changed, code)
+        );
     }
 
     /// <summary>
     /// Returns the problem for a rejected change. A leased job cannot be changed, and a finished job cannot be rescheduled.
     /// </summary>
-    private static Problem? Refusal(ChangedFields changed, CommandOutcome outcome)
+    private static Problem? Refusal(ChangedFields changed, ResultCode code)
     {
-        if (outcome.Code != ResultCode.WrongState)
-            return Outcomes.Refused(outcome.Code);
+        if (code != ResultCode.WrongState)
+            return Outcomes.Refused(code);
         return new Problem(
             ProblemCode.WrongState,
             changed.HasFlag(ChangedFields.Schedule)
@@ -168,11 +160,12 @@ internal static class JobEndpoints
         );
     }
 
-    private static Task<Problem?> WriteJobAsync<TRequest>(RequestContext context, TRequest request, CommandOutcome outcome) =>
-        context.WriteAsync(StatusCodes.Status200OK, outcome, static (reply, done) =>
-            CommandResultReader.TryRead(done.Result.Span, out CommandResultReader result)
-            && JobReplies.TryWriteJob(reply, done.Shard, ref result.Body)
-        );
+    private static Task<Problem?> WriteJobAsync(RequestContext context, JobOutcome result) =>
+        context.WriteAsync(StatusCodes.Status200OK, result, static (reply, done) =>
+        {
+            MessagePackReader job = done.OpenJob();
+            return JobReplies.TryWriteJob(reply, done.Outcome.Shard, ref job);
+        });
 
     private static bool TryReadId(RequestContext context, out JobId id)
     {

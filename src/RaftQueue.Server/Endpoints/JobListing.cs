@@ -27,10 +27,15 @@ internal static class JobListing
             return queryError;
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
         context.ReleaseScratch();
-        JobLists lists = context.Server.JobLists;
-        if (context.MarkRead(await lists.CatchUpAsync(jobQuery, consistency).ConfigureAwait(false)) is { } undecided)
+        JobLists lists = context.Services.Lists;
+        if (
+            context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency).ConfigureAwait(false)) is
+            { } undecided
+        )
             return undecided;
-        JobPage? page = await lists.ReadAsync(jobQuery, after, limit, context.Http.RequestAborted).ConfigureAwait(false);
+        JobPage? page = await lists
+            .ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted)
+            .ConfigureAwait(false);
         if (page is null)
             return Outcomes.WithoutState;
         return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);

@@ -1,10 +1,11 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -31,7 +32,8 @@ internal static class LeaseEndpoints
 
         long waitMs = request.Finish is null || context.TryRetainBody() ? request.WaitMs : 0;
         CancellationToken clientLeft = context.Http.RequestAborted;
-        Task<LeaseOutcome> sent = context.Server.Leases.LeaseAsync(
+        Task<LeaseOutcome> sent = context.Services.Leases.LeaseAsync(
+            context.Caller,
             request.ToOrder(context.Server.Limits.LeaseBytes, waitMs),
             clientLeft
         );
@@ -75,9 +77,8 @@ internal static class LeaseEndpoints
         CommandOutcome leased = response.Outcome.Leased;
         if (response.Outcome.IsGrant)
         {
-            if (!CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result))
-                return false;
-            if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref result.Body))
+            MessagePackReader grants = response.Outcome.OpenGrants();
+            if (!JobReplies.TryWriteGrants(reply, leased.Shard, ref grants))
                 return false;
         }
         else

@@ -8,6 +8,7 @@ using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -24,7 +25,8 @@ internal static class LimitEndpoints
     /// </summary>
     private static readonly NameListing Listing = new(
         "limits",
-        new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteLimits(after, limit, maxBytes, into)),
+        static (context, consistency, after, limit) =>
+            context.Services.Limits.ListAsync(context.Caller, consistency, after, limit),
         static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long _) => LimitReplies.TryWrite(reply, ref row),
         LimitService.Combine
     );
@@ -46,7 +48,9 @@ internal static class LimitEndpoints
     {
         if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
-        ReadOutcome[] reads = await context.Server.LimitService.ReadAsync(NameOf(context), consistency).ConfigureAwait(false);
+        ReadOutcome[] reads = await context
+            .Services.Limits.ReadAsync(context.Caller, NameOf(context), consistency)
+            .ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         if (!Array.Exists(reads, read => read.Found))
@@ -65,11 +69,13 @@ internal static class LimitEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
         context.ReleaseScratch();
-        ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, request.Limit).ConfigureAwait(false);
+        ShardOutcomes outcomes = await context
+            .Services.Limits.PutAsync(context.Caller, name, request.Limit)
+            .ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;
-        int status = NameListing.IsCreated(outcomes.Overall) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
+        int status = new ResourceOutcome(outcomes.Overall).IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return await context
             .WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
             {
@@ -86,7 +92,7 @@ internal static class LimitEndpoints
         byte[] name = NameOf(context);
         if (!LimitName.IsValidSettingName(name))
             return NotFound;
-        ShardOutcomes outcomes = await context.Server.LimitService.PutAsync(name, null).ConfigureAwait(false);
+        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, null).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;

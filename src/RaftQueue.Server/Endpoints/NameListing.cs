@@ -3,7 +3,6 @@ using System.Buffers.Text;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -23,7 +22,7 @@ internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref 
 /// <remarks><c>combine</c> merges rows that have the same name in several shards.</remarks>
 internal sealed class NameListing(
     string member,
-    NamedRows rows,
+    Func<RequestContext, ReadConsistency, byte[], int, Task<ReadOutcome[]>> readRows,
     TryWriteRow tryWriteRow,
     Func<ReadOutcome[], ReadOutcome[]>? combine = null
 )
@@ -38,7 +37,7 @@ internal sealed class NameListing(
         ReadConsistency consistency = query.Consistency();
         if (query.End() is { } error)
             return error;
-        ReadOutcome[] reads = await rows.ReadAsync(context.Node, consistency, after, limit).ConfigureAwait(false);
+        ReadOutcome[] reads = await readRows(context, consistency, after, limit).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
@@ -72,27 +71,12 @@ internal sealed class NameListing(
         });
 
     /// <summary>Responds with the resource that a command created or changed.</summary>
-    public Task<Problem?> WriteAsync(RequestContext context, int status, CommandOutcome outcome) =>
+    public Task<Problem?> WriteAsync(RequestContext context, int status, ResourceOutcome result) =>
         context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
-            TryOpen(outcome, out MessagePackReader row, out _) && tryWriteRow(reply, outcome.Shard, ref row, nowMs)
-        );
-
-    /// <summary>Returns whether the command created the resource rather than updating an existing one.</summary>
-    public static bool IsCreated(CommandOutcome outcome) => TryOpen(outcome, out _, out bool created) && created;
-
-    /// <summary>
-    /// Locates the description of the named resource (the row) in a command's result. The result is either <c>[ created, row
-    /// ]</c> or the row itself, whose first field is the resource's name.
-    /// </summary>
-    private static bool TryOpen(CommandOutcome outcome, out MessagePackReader row, out bool created)
-    {
-        created = false;
-        bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result);
-        row = result.Body;
-        if (result.Body.TryReadArrayHeader(out _) && result.Body.TryReadBool(out created))
-            row = result.Body;
-        return isRead;
-    }
+        {
+            MessagePackReader row = result.OpenView();
+            return tryWriteRow(reply, result.Outcome.Shard, ref row, nowMs);
+        });
 
     private static byte[] ReadCursor(QueryParameters query)
     {

@@ -1,12 +1,10 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -21,17 +19,20 @@ internal static class OperationEndpoints
     {
         routes.MapPost(
             "/v1/queues/{queue}/purge",
-            server.Handle(WorkLane.Finishing, context => BeginAsync(context, CommandType.Purge))
+            server.Handle(WorkLane.Finishing, context => BeginAsync(context, server.Services.Operations.PurgeAsync))
         );
         routes.MapPost(
             "/v1/queues/{queue}/redrive",
-            server.Handle(WorkLane.NewWork, context => BeginAsync(context, CommandType.Redrive))
+            server.Handle(WorkLane.NewWork, context => BeginAsync(context, server.Services.Operations.RedriveAsync))
         );
         routes.MapPost("/v1/jobs/bulk", server.Handle(WorkLane.Finishing, BeginBulkAsync));
         routes.MapGetAndHead("/v1/operations/{id}", server.Handle(WorkLane.NewWork, GetAsync));
     }
 
-    private static async Task<Problem?> BeginAsync(RequestContext context, CommandType type)
+    private static async Task<Problem?> BeginAsync(
+        RequestContext context,
+        Func<Caller, byte[], IdempotencyKey?, Task<ShardOutcomes>> begin
+    )
     {
         if (context.TryReadQueue(out byte[] queue) is { } nameError)
             return nameError;
@@ -39,8 +40,7 @@ internal static class OperationEndpoints
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        QueueCommand.Write(new MessagePackWriter(context.Scratch.Command), key is null ? default : key.Envelope, queue);
-        return await SendAsync(context, type, queue).ConfigureAwait(false);
+        return await RespondAsync(context, begin(context.Caller, queue, key));
     }
 
     private static async Task<Problem?> BeginBulkAsync(RequestContext context)
@@ -50,12 +50,12 @@ internal static class OperationEndpoints
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
-        return context.Parse(request) ?? await SendAsync(context, CommandType.Bulk, request.Queue).ConfigureAwait(false);
+        return context.Parse(request)
+            ?? await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change!));
     }
 
-    private static async Task<Problem?> SendAsync(RequestContext context, CommandType type, byte[] queue)
+    private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)
     {
-        Task<ShardOutcomes> sent = context.Server.Operations.BeginAsync(type, queue, context.Scratch.Command.WrittenMemory);
         context.ReleaseScratch();
         ShardOutcomes begun = await sent.ConfigureAwait(false);
         context.MarkDecided(begun.Decided);
@@ -73,7 +73,9 @@ internal static class OperationEndpoints
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
         if (OperationName.Parse(text, context.Server.Shards) is not { } name)
             return NotFound;
-        ReadOutcome[] reads = await context.Server.Operations.ReadAsync(name, consistency).ConfigureAwait(false);
+        ReadOutcome[] reads = await context
+            .Services.Operations.ReadAsync(context.Caller, name, consistency)
+            .ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         if (OperationService.Sum(reads) is not { } operation)

@@ -2,12 +2,12 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -20,46 +20,27 @@ internal static class QueueEndpoints
 {
     private static readonly NameListing Listing = new(
         "queues",
-        new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into)),
+        static (context, consistency, after, limit) =>
+            context.Services.Queues.ListAsync(context.Caller, consistency, after, limit),
         static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
             QueueReplies.TryWriteQueue(reply, ref row, nowMs)
     );
-
-    private static readonly CommandEndpoint<bool> Delete = new(CommandType.DeleteQueue, BodyKind.None)
-    {
-        Parse = static (RequestContext context, IdempotencyKey? _, out ShardId shard, out bool isForced) =>
-        {
-            shard = default;
-            var query = new QueryParameters(context.Http.Request);
-            isForced = query.Bool("force");
-            if (query.End() is { } error)
-                return error;
-            if (context.TryReadQueue(out byte[] queue) is not null)
-                return Outcomes.Refused(ResultCode.QueueNotFound);
-            shard = QueueName.ShardOf(queue, context.Server.Shards);
-            DeleteQueueCommand.Write(new MessagePackWriter(context.Scratch.Command), default, queue, isForced);
-            return null;
-        },
-        Refusal = static (_, outcome) =>
-            outcome.Code == ResultCode.WrongState
-                ? new Problem(ProblemCode.WrongState, "The queue has unfinished jobs. Use ?force=true to delete them too.")
-                : Outcomes.Refused(outcome.Code),
-        Write = static (context, _, _) =>
-        {
-            context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
-            return Task.FromResult<Problem?>(null);
-        },
-    };
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapGetAndHead("/v1/queues", server.Handle(WorkLane.NewWork, Listing.ListAsync));
         routes.MapGetAndHead("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/queues/{queue}", Set(replaceAll: true).For(server));
-        routes.MapPatch("/v1/queues/{queue}", Set(replaceAll: false).For(server));
-        routes.MapDelete("/v1/queues/{queue}", Delete.For(server));
-        routes.MapPost("/v1/queues/{queue}/pause", Pause(CommandType.Pause).For(server));
-        routes.MapPost("/v1/queues/{queue}/resume", Pause(CommandType.Resume).For(server));
+        routes.MapPut("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, context => SetAsync(context, replaceAll: true)));
+        routes.MapPatch("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, context => SetAsync(context, replaceAll: false)));
+        routes.MapDelete("/v1/queues/{queue}", server.Handle(WorkLane.Finishing, DeleteAsync));
+        routes.MapPost(
+            "/v1/queues/{queue}/pause",
+            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Queues.PauseAsync))
+        );
+        routes.MapPost(
+            "/v1/queues/{queue}/resume",
+            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Queues.ResumeAsync))
+        );
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -68,11 +49,7 @@ internal static class QueueEndpoints
             return error;
         if (context.TryReadQueue(out byte[] queue) is not null)
             return Outcomes.Refused(ResultCode.QueueNotFound);
-        ReadOutcome read = await context
-            .Node.ReadAsync(QueueName.ShardOf(queue, context.Server.Shards), consistency, queue, static (store, name, into) =>
-                store.TryWriteQueue(name, new MessagePackWriter(into))
-            )
-            .ConfigureAwait(false);
+        ReadOutcome read = await context.Services.Queues.GetAsync(context.Caller, queue, consistency, CancellationToken.None);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
@@ -80,48 +57,70 @@ internal static class QueueEndpoints
         return await Listing.WriteAsync(context, read).ConfigureAwait(false);
     }
 
-    private static CommandEndpoint<bool> Set(bool replaceAll) =>
-        new(CommandType.PutQueue, BodyKind.Json)
-        {
-            Parse = (RequestContext context, IdempotencyKey? _, out ShardId shard, out bool mayCreate) =>
-            {
-                mayCreate = replaceAll;
-                shard = default;
-                if (context.TryReadQueue(out byte[] queue) is { } problem)
-                    return problem;
-                shard = QueueName.ShardOf(queue, context.Server.Shards);
-                return context.Parse(new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll));
-            },
-            Refusal = static (_, outcome) =>
-                outcome.Code == ResultCode.InvalidCommand
+    private static async Task<Problem?> SetAsync(RequestContext context, bool replaceAll)
+    {
+        if (await context.ReceiveAsync() is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out _) is { } keyError)
+            return keyError;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+            return nameError;
+        var request = new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll);
+        if (context.Parse(request) is { } invalid)
+            return invalid;
+        return await context.RespondAsync(
+            context.Services.Queues.ConfigureAsync(context.Caller, request.Change!),
+            (_, result) =>
+                Listing.WriteAsync(
+                    context,
+                    replaceAll && result.IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK,
+                    result
+                ),
+            static code =>
+                code == ResultCode.InvalidCommand
                     ? Problem.Invalid(
                         "The queue's resulting settings would be invalid: rate needs both permits and perMs, "
                             + "and all settings together must not exceed 256 KiB."
                     )
-                    : Outcomes.Refused(outcome.Code),
-            Write = WriteQueueAsync,
-        };
-
-    private static CommandEndpoint<bool> Pause(CommandType type) =>
-        new(type, BodyKind.NoFields)
-        {
-            Parse = (RequestContext context, IdempotencyKey? key, out ShardId shard, out bool mayCreate) =>
-            {
-                mayCreate = false;
-                shard = default;
-                if (context.TryReadQueue(out byte[] queue) is { } problem)
-                    return problem;
-                shard = QueueName.ShardOf(queue, context.Server.Shards);
-                QueueCommand.Write(new MessagePackWriter(context.Scratch.Command), key is null ? default : key.Envelope, queue);
-                return null;
-            },
-            Write = WriteQueueAsync,
-        };
-
-    private static Task<Problem?> WriteQueueAsync(RequestContext context, bool mayCreate, CommandOutcome outcome) =>
-        Listing.WriteAsync(
-            context,
-            mayCreate && NameListing.IsCreated(outcome) ? StatusCodes.Status201Created : StatusCodes.Status200OK,
-            outcome
+                    : null
         );
+    }
+
+    private static async Task<Problem?> ControlAsync(
+        RequestContext context,
+        Func<Caller, byte[], IdempotencyKey?, Task<ResourceOutcome>> control
+    )
+    {
+        if (await context.ReceiveNoFieldsAsync() is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
+        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+            return nameError;
+        return await context.RespondAsync(control(context.Caller, queue, key), (_, result) =>
+            Listing.WriteAsync(context, StatusCodes.Status200OK, result)
+        );
+    }
+
+    private static async Task<Problem?> DeleteAsync(RequestContext context)
+    {
+        var query = new QueryParameters(context.Http.Request);
+        bool isForced = query.Bool("force");
+        if (query.End() is { } error)
+            return error;
+        if (context.TryReadQueue(out byte[] queue) is not null)
+            return Outcomes.Refused(ResultCode.QueueNotFound);
+        return await context.RespondAsync(
+            context.Services.Queues.DeleteAsync(context.Caller, queue, isForced),
+            static (deleted, _) =>
+            {
+                deleted.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+                return Task.FromResult<Problem?>(null);
+            },
+            static code =>
+                code == ResultCode.WrongState
+                    ? new Problem(ProblemCode.WrongState, "The queue has unfinished jobs. Use ?force=true to delete them too.")
+                    : null
+        );
+    }
 }

@@ -8,6 +8,7 @@ using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -17,7 +18,8 @@ internal static class ScheduleEndpoints
 {
     private static readonly NameListing Listing = new(
         "schedules",
-        new NamedRows(static (store, after, limit, maxBytes, into) => store.WriteSchedules(after, limit, maxBytes, into)),
+        static (context, consistency, after, limit) =>
+            context.Services.Schedules.ListAsync(context.Caller, consistency, after, limit),
         static (ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long _) =>
             ScheduleReplies.TryWrite(reply, shard, ref row)
     );
@@ -30,15 +32,17 @@ internal static class ScheduleEndpoints
         routes.MapDelete("/v1/schedules/{name}", server.Handle(WorkLane.Finishing, DeleteAsync));
         routes.MapPost(
             "/v1/schedules/{name}/pause",
-            server.Handle(WorkLane.Finishing, context => ControlAsync(context, CommandType.PauseSchedule))
+            server.Handle(WorkLane.Finishing, context => ControlAsync(context, server.Services.Schedules.PauseAsync, WriteAsync))
         );
         routes.MapPost(
             "/v1/schedules/{name}/resume",
-            server.Handle(WorkLane.NewWork, context => ControlAsync(context, CommandType.ResumeSchedule))
+            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Schedules.ResumeAsync, WriteAsync))
         );
         routes.MapPost(
             "/v1/schedules/{name}/run",
-            server.Handle(WorkLane.NewWork, context => ControlAsync(context, CommandType.RunSchedule))
+            server.Handle(WorkLane.NewWork, context =>
+                ControlAsync(context, server.Services.Schedules.RunAsync, EnqueueEndpoint.WriteAsync)
+            )
         );
     }
 
@@ -52,7 +56,7 @@ internal static class ScheduleEndpoints
         if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         byte[] name = NameOf(context);
-        ReadOutcome[] reads = await context.Server.Schedules.ReadAsync(name, consistency).ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Schedules.ReadAsync(context.Caller, name, consistency).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         int found = Array.FindIndex(reads, read => read.Found);
@@ -71,15 +75,16 @@ internal static class ScheduleEndpoints
         var request = new ScheduleRequest(context.Server.Limits, context.Scratch, name);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        byte[] command = context.Scratch.Command.WrittenSpan.ToArray();
+        Task<ShardOutcomes> sent = context.Services.Schedules.PutAsync(context.Caller, request.Definition!);
         context.ReleaseScratch();
-        ShardOutcomes outcomes = await context.Server.Schedules.PutAsync(name, request.Queue, command).ConfigureAwait(false);
+        ShardOutcomes outcomes = await sent;
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;
         context.MarkDecided(outcomes.Decided);
         bool isMoved = outcomes.AppliedCount > 1;
-        int status = !isMoved && NameListing.IsCreated(outcomes.Overall) ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        return await Listing.WriteAsync(context, status, outcomes.Overall).ConfigureAwait(false);
+        var put = new ResourceOutcome(outcomes.Overall);
+        int status = !isMoved && put.IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK;
+        return await Listing.WriteAsync(context, status, put);
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
@@ -89,7 +94,7 @@ internal static class ScheduleEndpoints
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
             return NotFound;
-        ShardOutcomes outcomes = await context.Server.Schedules.DeleteAsync(name).ConfigureAwait(false);
+        ShardOutcomes outcomes = await context.Services.Schedules.DeleteAsync(context.Caller, name).ConfigureAwait(false);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;
@@ -97,7 +102,12 @@ internal static class ScheduleEndpoints
         return null;
     }
 
-    private static async Task<Problem?> ControlAsync(RequestContext context, CommandType type)
+    private static async Task<Problem?> ControlAsync<TResult>(
+        RequestContext context,
+        Func<Caller, byte[], IdempotencyKey?, Task<TResult>> control,
+        Func<RequestContext, TResult, Task<Problem?>> write
+    )
+        where TResult : ICommandResult
     {
         if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError)
             return receiveError;
@@ -106,15 +116,9 @@ internal static class ScheduleEndpoints
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
             return NotFound;
-        context.ReleaseScratch();
-        CommandOutcome outcome = await context.Server.Schedules.ControlAsync(type, name, key).ConfigureAwait(false);
-        if (Outcomes.Undecided(outcome) is { } undecided)
-            return undecided;
-        context.MarkDecided(outcome);
-        if (Outcomes.Refused(outcome.Code) is { } refused)
-            return refused;
-        return type == CommandType.RunSchedule
-            ? await EnqueueEndpoint.WriteAsync(context, isSingle: true, outcome).ConfigureAwait(false)
-            : await Listing.WriteAsync(context, StatusCodes.Status200OK, outcome).ConfigureAwait(false);
+        return await context.RespondAsync(control(context.Caller, name, key), write);
     }
+
+    private static Task<Problem?> WriteAsync(RequestContext context, ResourceOutcome result) =>
+        Listing.WriteAsync(context, StatusCodes.Status200OK, result);
 }

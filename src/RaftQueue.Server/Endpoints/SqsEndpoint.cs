@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 using RaftQueue.Sqs;
 
@@ -37,7 +39,7 @@ internal static class SqsEndpoint
             MinLeaseMs = limits.MinLeaseMs,
             MaxLeaseMs = limits.MaxLeaseMs,
         };
-        var frontEnd = new SqsFrontEnd(server.Node, server.Leases, server.Clock, sqsLimits, server.Stopping);
+        var frontEnd = new SqsFrontEnd(new RetryingRequests(server.Services, server.Clock, server.Stopping), sqsLimits);
         RequestDelegate handler = server.Handle(Protocol, LaneOfAsync, context => HandleAsync(context, frontEnd));
         app.MapPost("/", handler);
         // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
@@ -99,6 +101,7 @@ internal static class SqsEndpoint
             return readError;
         var request = new SqsRequest
         {
+            Caller = context.Caller,
             Target = TargetOf(context.Http),
             Body = context.Scratch.Body.Detach(),
             Queue = QueueOf(http.Path),

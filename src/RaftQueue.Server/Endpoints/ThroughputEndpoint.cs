@@ -4,6 +4,7 @@ using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -23,7 +24,7 @@ internal static class ThroughputEndpoint
             return unknown;
         long now = context.Server.Clock.WallUnixMs;
         long until = now - (now % JobCounts.StepMs);
-        ReadOutcome[] reads = await Throughput.ReadAsync(context.Node, until).ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Activity.ReadThroughputAsync(context.Caller, until).ConfigureAwait(false);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         JobCounts[] steps = Throughput.Sum(reads);

@@ -1,9 +1,9 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -13,14 +13,14 @@ internal static class TokenEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        foreach (CommandType verb in TokensRequest.Verbs)
+        foreach (LeaseVerb verb in TokensRequest.Verbs)
         {
             string path = $"/v1/leases/{verb.ToString().ToLowerInvariant()}";
             routes.MapPost(path, server.Handle(WorkLane.Finishing, context => HandleAsync(context, verb)));
         }
     }
 
-    private static async Task<Problem?> HandleAsync(RequestContext context, CommandType verb)
+    private static async Task<Problem?> HandleAsync(RequestContext context, LeaseVerb verb)
     {
         if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
             return receiveError;
@@ -30,7 +30,7 @@ internal static class TokenEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
 
-        Task<TokenResults> submitted = context.Server.Leases.FinishAsync(request.Batch);
+        Task<TokenResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
         context.ReleaseScratch();
         TokenResults results = await submitted.ConfigureAwait(false);
         context.MarkDecided(results.Decided);

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
@@ -22,8 +22,8 @@ internal static class WaitingEndpoint
         if (context.RefuseQuery() is { } unknown)
             return unknown;
         using var timeout = new CancellationTokenSource(PeerTimeout);
-        SortedDictionary<string, SortedSet<string>> workers = await WaitingWorkers
-            .ReadAsync(context.Node, timeout.Token)
+        SortedDictionary<string, SortedSet<string>> workers = await context
+            .Services.Activity.ReadWaitingWorkersAsync(context.Caller, timeout.Token)
             .ConfigureAwait(false);
         var rows = workers.Select(static worker => new
         {

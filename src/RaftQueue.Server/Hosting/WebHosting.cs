@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Http;
 using RaftQueue.Server.Observability;

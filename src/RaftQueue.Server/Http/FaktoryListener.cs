@@ -26,16 +26,9 @@ internal sealed class FaktoryListener : IDisposable
             BatchBytes = limits.BodyBytes,
             BatchJobs = limits.BatchJobs,
         };
-        var requests = new RetryingRequests(server.Node, server.Leases, server.Clock, server.Stopping);
+        var requests = new RetryingRequests(server.Services, server.Clock, server.Stopping);
         _server = server;
-        _frontEnd = new FaktoryFrontEnd(
-            requests,
-            server.JobLists,
-            server.Clock,
-            faktoryLimits,
-            server.Options.FaktoryPassword,
-            server.Stopping
-        );
+        _frontEnd = new FaktoryFrontEnd(requests, server.Clock, faktoryLimits, server.Options.FaktoryPassword, server.Stopping);
     }
 
     public async Task ServeAsync(ConnectionContext connection)

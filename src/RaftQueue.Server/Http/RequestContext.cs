@@ -4,12 +4,12 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Http;
 
@@ -26,7 +26,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public ServerContext Server => server;
 
-    public Node Node => server.Node;
+    public NodeServices Services => server.Services;
+
+    /// <summary>Gets the client that sent the request. The admin token identifies no client, so all are anonymous.</summary>
+    public Caller Caller { get; } = Caller.Anonymous;
 
     /// <summary>Gets the pooled buffers of this request. They are valid until <see cref="ReleaseScratch"/> is called.</summary>
     public RequestScratch Scratch => _scratch ??= server.Scratch.Get();
@@ -123,7 +126,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
             return null;
         if (values.Count != 1 || values[0] is not { } text || !IdempotencyKey.IsValid(text))
             return Problem.Invalid($"{IdempotencyKey.HeaderName} must be a single value of 1 to 128 printable ASCII characters.");
-        key = IdempotencyKey.Of("", http.Request.Path.Value ?? "", text, Scratch.Body.WrittenSpan);
+        key = IdempotencyKey.Of(Caller, http.Request.Path.Value ?? "", text, Scratch.Body.WrittenSpan);
         return null;
     }
 
@@ -179,10 +182,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         bool isReplay = true;
         for (int i = 0; i < positions.Length; i++)
         {
-            bool replayed =
-                CommandResultReader.TryRead(outcomes[i].Result.Span, out CommandResultReader result) && result.Replayed;
-            positions[i] = (outcomes[i].Shard, replayed ? result.Index : outcomes[i].Index);
-            isReplay &= replayed;
+            LogIndex? original = outcomes[i].ReplayedIndex();
+            positions[i] = (outcomes[i].Shard, original ?? outcomes[i].Index);
+            isReplay &= original is not null;
         }
 
         if (positions.Length > 1)

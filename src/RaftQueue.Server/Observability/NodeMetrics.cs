@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftQueue.Runtime;
-using RaftQueue.Server.Http;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 

@@ -5,7 +5,7 @@ using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
-using RaftQueue.Server.Http;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 

@@ -1,3 +1,4 @@
+using RaftQueue.JobService;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
 
@@ -15,6 +16,8 @@ internal sealed record ActionContext(
     CancellationToken CallerGone
 )
 {
+    public Caller Caller => Request.Caller;
+
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
     public byte[] Queue() =>
         Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)

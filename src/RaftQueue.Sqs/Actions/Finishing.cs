@@ -1,8 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
@@ -70,7 +68,11 @@ internal static class Finishing
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
         IReadOnlyList<TokenResult> results = await context
-            .Cluster.FinishAsync(() => BatchOf(context, CommandType.Ack, handles, static _ => default), context.CallerGone)
+            .Cluster.Requests.FinishAsync(
+                context.Caller,
+                () => BatchOf(context, LeaseVerb.Ack, handles, static _ => default),
+                context.CallerGone
+            )
             .ConfigureAwait(false);
         bool isFifo = QueueState.IsFifoName(context.Queue());
         var errors = new SqsError?[handles.Count];
@@ -95,13 +97,15 @@ internal static class Finishing
     /// </summary>
     private static async Task CancelAsync(ActionContext context, JobId job)
     {
-        if (job.Shard.Value >= context.Cluster.Node.Shards.Count)
+        if (job.Shard.Value >= context.Cluster.Services.ShardCount)
             return;
-        using var command = new PooledBuffer();
-        CancelOrRetryCommand.Write(new MessagePackWriter(command), default, job, ifVersion: null);
-        CommandOutcome outcome = await context
-            .Cluster.SubmitAsync(job.Shard, CommandType.Cancel, command.WrittenSpan.ToArray(), context.CallerGone)
-            .ConfigureAwait(false);
+        JobsService jobs = context.Cluster.Services.Jobs;
+        CommandOutcome outcome = (
+            await context.Cluster.Requests.SubmitAsync(
+                () => jobs.CancelAsync(context.Caller, job, ifVersion: null),
+                context.CallerGone
+            )
+        ).Outcome;
         if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound)
             return; // the job has already finished
         if (Cluster.ErrorOf(outcome) is { } error)
@@ -119,14 +123,15 @@ internal static class Finishing
     {
         var errors = new SqsError?[changes.Count];
         foreach (
-            IGrouping<CommandType, int> verb in Enumerable
+            IGrouping<LeaseVerb, int> verb in Enumerable
                 .Range(0, changes.Count)
-                .GroupBy(i => changes[i].LeaseMs == 0 ? CommandType.Nack : CommandType.Extend)
+                .GroupBy(i => changes[i].LeaseMs == 0 ? LeaseVerb.Nack : LeaseVerb.Extend)
         )
         {
             int[] indexes = [.. verb];
             IReadOnlyList<TokenResult> results = await context
-                .Cluster.FinishAsync(
+                .Cluster.Requests.FinishAsync(
+                    context.Caller,
                     () =>
                         BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
                     context.CallerGone
@@ -141,12 +146,12 @@ internal static class Finishing
 
     private static TokenBatch BatchOf(
         ActionContext context,
-        CommandType verb,
+        LeaseVerb verb,
         IReadOnlyList<string> handles,
         Func<int, long> leaseMs
     )
     {
-        var batch = new TokenBatch(verb, context.Cluster.Node.Shards.Count, key: null);
+        var batch = new TokenBatch(verb, context.Cluster.Services.ShardCount, key: null);
         for (int i = 0; i < handles.Count; i++)
         {
             // A visibility timeout of zero nacks the message. The zero delay then makes it available again immediately, without a

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Messages;
@@ -23,7 +23,7 @@ internal static class QueueActions
         byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
         var patch = new SettingsPatch();
         QueueState before = await context
-            .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
             .ConfigureAwait(false);
         // Store at least one setting (the default lease time), because a queue without settings is removed automatically when its
         // last message is gone.
@@ -43,27 +43,39 @@ internal static class QueueActions
     }
 
     /// <summary>Deletes the queue with all its messages, including those in flight.</summary>
-    public static Task<Action<ReplyWriter>> DeleteAsync(ActionContext context) =>
-        ClearAsync(context, CommandType.DeleteQueue, static (command, queue) =>
-            DeleteQueueCommand.Write(new MessagePackWriter(command), default, queue, force: true)
+    public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
+    {
+        byte[] queue = context.Queue();
+        QueueService queues = context.Cluster.Services.Queues;
+        ThrowUnlessCleared(
+            await context.Cluster.Requests.SubmitAsync(
+                () => queues.DeleteAsync(context.Caller, queue, force: true),
+                context.CallerGone
+            )
         );
+        return SqsAction.WriteNothing;
+    }
 
     /// <summary>Purges the queue. In-flight messages are cancelled so that they are not redelivered.</summary>
     public static async Task<Action<ReplyWriter>> PurgeAsync(ActionContext context)
     {
-        await ClearAsync(context, CommandType.Purge, static (command, queue) =>
-                QueueCommand.Write(new MessagePackWriter(command), default, queue)
+        byte[] queue = context.Queue();
+        RetryingRequests requests = context.Cluster.Requests;
+        ThrowUnlessCleared(
+            await requests.SubmitAsync(
+                () => requests.Services.Operations.PurgeAsync(context.Caller, queue, key: null),
+                context.CallerGone
             )
-            .ConfigureAwait(false);
-        return await ClearAsync(context, CommandType.Bulk, static (command, queue) =>
-                BulkCommand.Write(
-                    new MessagePackWriter(command),
-                    default,
-                    BulkAction.Cancel,
-                    new JobFilter { Queue = queue, States = 1 << (int)JobState.Leased }
-                )
-            )
-            .ConfigureAwait(false);
+        );
+        using var buffer = new PooledBuffer();
+        var cancel = new BulkChange(
+            buffer,
+            key: null,
+            BulkAction.Cancel,
+            new JobFilter { Queue = queue, States = 1 << (int)JobState.Leased }
+        );
+        ThrowUnlessCleared(await requests.ChangeAllAsync(context.Caller, cancel, context.CallerGone));
+        return SqsAction.WriteNothing;
     }
 
     public static Task<Action<ReplyWriter>> GetAddressAsync(ActionContext context) =>
@@ -74,7 +86,7 @@ internal static class QueueActions
         byte[] queue = context.Queue();
         IReadOnlyList<string> requested = context.Fields.Texts("AttributeNames", "AttributeName");
         QueueState state = await context
-            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
             .ConfigureAwait(false);
         IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, requested, context.Limits);
         return reply => reply.Pairs("Attributes", "Attribute", attributes);
@@ -86,7 +98,7 @@ internal static class QueueActions
     private static void Stamp(ActionContext context, SettingsPatch patch, string attribute) =>
         patch.SetHeader(
             QueueState.AttributePrefix + attribute,
-            (context.Cluster.UnixMs / 1000).ToString(CultureInfo.InvariantCulture)
+            (context.Cluster.Requests.UnixMs / 1000).ToString(CultureInfo.InvariantCulture)
         );
 
     private static async Task SetAttributesAsync(ActionContext context, byte[] queue, SettingsPatch patch)
@@ -107,7 +119,7 @@ internal static class QueueActions
     private static async Task ConfigureDeadLetterQueueAsync(ActionContext context, byte[] queue)
     {
         QueueState state = await context
-            .Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
             .ConfigureAwait(false);
         var patch = new SettingsPatch();
         if (state.Settings.Defaults.MaxAttempts is null)
@@ -125,22 +137,11 @@ internal static class QueueActions
         await ChangeAsync(context, queue, patch).ConfigureAwait(false);
     }
 
-    private static async Task<Action<ReplyWriter>> ClearAsync(
-        ActionContext context,
-        CommandType type,
-        Action<PooledBuffer, byte[]> write
-    )
+    private static void ThrowUnlessCleared(ICommandResult result)
     {
-        byte[] queue = context.Queue();
-        using var command = new PooledBuffer();
-        write(command, queue);
-        CommandOutcome outcome = await context
-            .Cluster.SubmitAsync(queue, type, command.WrittenSpan.ToArray(), context.CallerGone)
-            .ConfigureAwait(false);
         // A queue that does not exist is already empty.
-        if (outcome.Code != ResultCode.QueueNotFound && Cluster.ErrorOf(outcome) is { } error)
+        if (result.Outcome.Code != ResultCode.QueueNotFound && Cluster.ErrorOf(result.Outcome) is { } error)
             throw new SqsException(error);
-        return SqsAction.WriteNothing;
     }
 
     /// <summary>
@@ -152,10 +153,13 @@ internal static class QueueActions
         if (patch.IsEmpty)
             return;
         Stamp(context, patch, QueueAttributes.Modified);
-        CommandOutcome outcome = await context
-            .Cluster.SubmitAsync(queue, CommandType.PutQueue, patch.ToCommand(queue), context.CallerGone)
-            .ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error)
+        QueueSettingsChange change = patch.ToChange(queue);
+        QueueService queues = context.Cluster.Services.Queues;
+        ResourceOutcome result = await context.Cluster.Requests.SubmitAsync(
+            () => queues.ConfigureAsync(context.Caller, change),
+            context.CallerGone
+        );
+        if (Cluster.ErrorOf(result.Outcome) is { } error)
             throw new SqsException(error);
     }
 }

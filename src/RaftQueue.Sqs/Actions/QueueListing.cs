@@ -11,10 +11,6 @@ internal static class QueueListing
 {
     private const int PageRows = 1000;
 
-    private static readonly NamedRows Rows = new(
-        static (store, after, limit, maxBytes, into) => store.WriteQueues(after, limit, maxBytes, into)
-    );
-
     /// <summary>
     /// Lists queues. Without <c>MaxResults</c> it returns all of them, because most clients never request a second page.
     /// </summary>
@@ -67,12 +63,8 @@ internal static class QueueListing
 
     private static async Task<(IReadOnlyList<NamedRows.Row> Rows, bool HasMore)> ReadAsync(ActionContext context, string after)
     {
-        ReadOutcome[] reads = await Rows.ReadAsync(
-                context.Cluster.Node,
-                ReadConsistency.Stale,
-                Encoding.UTF8.GetBytes(after),
-                PageRows
-            )
+        ReadOutcome[] reads = await context
+            .Cluster.Services.Queues.ListAsync(context.Caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
             .ConfigureAwait(false);
         if (Array.Exists(reads, static read => !read.Decided))
             throw new SqsException(SqsError.Unavailable("This node has no state yet."));

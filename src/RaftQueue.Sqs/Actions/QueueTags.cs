@@ -32,7 +32,7 @@ internal static class QueueTags
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         QueueState state = await context
-            .Cluster.ReadQueueAsync(context.Queue(), ReadConsistency.Stale, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, context.Queue(), ReadConsistency.Stale, context.CallerGone)
             .ConfigureAwait(false);
         return reply => reply.Pairs("Tags", "Tag", state.Tags);
     }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Messages;
@@ -60,10 +61,12 @@ internal static class Receiving
         long waitMs
     )
     {
-        LeaseOutcome outcome = await context.Cluster.LeaseAsync(order, waitMs, context.CallerGone).ConfigureAwait(false);
+        LeaseOutcome outcome = await context
+            .Cluster.Requests.LeaseAsync(context.Caller, order, waitMs, context.CallerGone)
+            .ConfigureAwait(false);
         context.CallerGone.ThrowIfCancellationRequested();
         if (outcome.IsGrant)
-            return Read(outcome.Leased);
+            return Read(outcome);
         // An outage is not reported as an error to a polling client. The client receives no messages instead.
         return Cluster.ErrorOf(outcome.Leased) is { IsSenderFault: true } error ? throw new SqsException(error) : [];
     }
@@ -74,13 +77,13 @@ internal static class Receiving
     /// </summary>
     private static IdempotencyKey? KeyOf(ActionContext context, byte[] queue) =>
         (context.Fields.Text("ReceiveRequestAttemptId") ?? context.Request.InvocationId) is { } id && IdempotencyKey.IsValid(id)
-            ? IdempotencyKey.Of("", $"sqs/{Encoding.ASCII.GetString(queue)}/receive", id, body: default)
+            ? IdempotencyKey.Of(context.Caller, $"sqs/{Encoding.ASCII.GetString(queue)}/receive", id, body: default)
             : null;
 
     private static async Task<long> DefaultWaitMsAsync(ActionContext context, byte[] queue)
     {
         QueueState state = await context
-            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
             .ConfigureAwait(false);
         bool isSet = long.TryParse(
             state.StoredAttribute(QueueAttributes.ReceiveWait),
@@ -91,17 +94,16 @@ internal static class Receiving
         return isSet ? 1000 * Math.Min(seconds, context.Limits.WaitMs / 1000) : 0;
     }
 
-    private static ReceivedMessage[] Read(in CommandOutcome leased)
+    private static ReceivedMessage[] Read(LeaseOutcome outcome)
     {
-        bool isRead =
-            CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result)
-            & result.Body.TryReadArrayHeader(out int count);
+        MessagePackReader grants = outcome.OpenGrants();
+        bool isRead = grants.TryReadArrayHeader(out int count);
         var messages = new ReceivedMessage[count];
         for (int i = 0; i < count && isRead; i++)
         {
-            isRead = GrantView.TryRead(ref result.Body, out GrantView grant);
+            isRead = GrantView.TryRead(ref grants, out GrantView grant);
             if (isRead)
-                messages[i] = new ReceivedMessage(leased.Shard, grant);
+                messages[i] = new ReceivedMessage(outcome.Leased.Shard, grant);
         }
 
         Invariant.That(isRead, "the result of a lease can be decoded");

@@ -1,9 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
-using RaftQueue.Runtime;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
 
@@ -35,14 +33,12 @@ internal static class Redriving
                     "DestinationArn is required, because SourceArn is not the dead-letter queue of exactly one queue."
                 )
             );
-        using var command = new PooledBuffer();
-        BulkCommand.Write(new MessagePackWriter(command), default, BulkAction.Move, new JobFilter { Queue = from }, to);
-        CommandOutcome outcome = await context
-            .Cluster.SubmitAsync(from, CommandType.Bulk, command.WrittenSpan.ToArray(), context.CallerGone)
-            .ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error)
+        using var buffer = new PooledBuffer();
+        var move = new BulkChange(buffer, key: null, BulkAction.Move, new JobFilter { Queue = from }, to);
+        ShardOutcomes started = await context.Cluster.Requests.ChangeAllAsync(context.Caller, move, context.CallerGone);
+        if (Cluster.ErrorOf(started.Overall) is { } error)
             throw new SqsException(error);
-        string handle = OperationService.NameOf(new ShardOutcomes([outcome])).ToString();
+        string handle = OperationService.NameOf(started).ToString();
         return reply => reply.Text("TaskHandle", handle);
     }
 }

@@ -1,10 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Messages;
 using RaftQueue.Sqs.Protocol;
@@ -52,11 +49,13 @@ internal static class Sending
     private static async Task<QueueState> FindQueueAsync(ActionContext context, byte[] queue)
     {
         QueueState known = await context
-            .Cluster.ReadQueueAsync(queue, ReadConsistency.Stale, context.CallerGone)
+            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
             .ConfigureAwait(false);
         return known.Exists
             ? known
-            : await context.Cluster.ReadQueueAsync(queue, ReadConsistency.Linearizable, context.CallerGone).ConfigureAwait(false);
+            : await context
+                .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
+                .ConfigureAwait(false);
     }
 
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)
@@ -73,39 +72,20 @@ internal static class Sending
     private static async Task<JobId[]> EnqueueAsync(ActionContext context, byte[] queue, IReadOnlyList<NewMessage> messages)
     {
         IdempotencyKey key = KeyOf(context.Request, queue);
-        CommandOutcome outcome = await context
-            .Cluster.EnqueueAsync(queue, CommandOf(queue, messages, key, context.Cluster.UnixMs), context.CallerGone)
-            .ConfigureAwait(false);
-        if (Cluster.ErrorOf(outcome) is { } error)
-            throw new SqsException(error);
-        var ids = new JobId[messages.Count];
-        bool isRead =
-            CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-            && result.Body.TryReadArrayHeader(out int count)
-            && count == ids.Length;
-        for (int i = 0; i < ids.Length && isRead; i++)
-        {
-            isRead = EnqueueRow.TryRead(ref result.Body, out EnqueueRow row);
-            ids[i] = new JobId(row.Sequence, outcome.Shard, row.Slot);
-        }
-
-        Invariant.That(isRead, "the result of an enqueue can be decoded");
-        return ids;
+        NewJobs jobs = JobsOf(queue, messages, key, context.Cluster.Requests.UnixMs);
+        EnqueueOutcome result = await context.Cluster.Requests.EnqueueAsync(context.Caller, jobs, context.CallerGone);
+        return Cluster.ErrorOf(result.Outcome) is { } error ? throw new SqsException(error) : result.ReadIds();
     }
 
-    private static ReadOnlyMemory<byte> CommandOf(
-        byte[] queue,
-        IReadOnlyList<NewMessage> messages,
-        IdempotencyKey key,
-        long nowMs
-    )
+    private static NewJobs JobsOf(byte[] queue, IReadOnlyList<NewMessage> messages, IdempotencyKey key, long nowMs)
     {
-        using var command = new PooledBuffer();
-        var writer = new MessagePackWriter(command);
-        EnqueueCommand.WriteStart(writer, key.Envelope, queue, single: false, messages.Count);
+        using var buffer = new PooledBuffer();
+        var builder = new EnqueueBuilder(buffer, queue, key, isSingle: false);
         foreach (NewMessage message in messages)
-            message.Write(writer, nowMs);
-        return command.Detach();
+            message.AddTo(ref builder, nowMs);
+        NewJobs jobs = builder.Finish();
+        jobs.Detach();
+        return jobs;
     }
 
     /// <summary>
@@ -115,6 +95,6 @@ internal static class Sending
     private static IdempotencyKey KeyOf(SqsRequest request, byte[] queue)
     {
         string id = request.InvocationId is { } given && IdempotencyKey.IsValid(given) ? given : Guid.NewGuid().ToString("N");
-        return IdempotencyKey.Of("", $"sqs/{Encoding.ASCII.GetString(queue)}", id, request.Body.Span);
+        return IdempotencyKey.Of(request.Caller, $"sqs/{Encoding.ASCII.GetString(queue)}", id, request.Body.Span);
     }
 }

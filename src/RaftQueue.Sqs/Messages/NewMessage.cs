@@ -1,5 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
@@ -76,9 +77,9 @@ internal sealed class NewMessage
     /// <param name="queue">The destination queue.</param>
     public static NewMessage Read(RequestFields fields, int maxBytes, QueueState queue) => new(fields, maxBytes, queue);
 
-    /// <summary>Writes the job that represents this message.</summary>
+    /// <summary>Adds the job that represents this message.</summary>
     /// <param name="nowMs">The current time in Unix milliseconds.</param>
-    public void Write(in MessagePackWriter writer, long nowMs)
+    public void AddTo(ref EnqueueBuilder builder, long nowMs)
     {
         byte[] payload = MessageBody.ToPayload(_body);
         var headers = new List<KeyValuePair<string, string>>();
@@ -107,7 +108,7 @@ internal sealed class NewMessage
             JobContent.Add(content, start, ContentField.Type).WriteString(task.Name);
         long? dueMs = _delayMs > 0 ? null : task?.DueMs;
         JobDefaults defaults = _queue.Settings.Defaults;
-        new JobSpec
+        var job = new JobSpec
         {
             PayloadKind = PayloadKind.Json,
             Payload = payload,
@@ -125,7 +126,8 @@ internal sealed class NewMessage
             OnConflict = ConflictChoice.Return,
             MaxAttempts = defaults.MaxAttempts is null ? (int)UnlimitedAttempts : null,
             Retry = defaults.Retry is null ? ImmediateRetry : null,
-        }.Write(writer);
+        };
+        builder.Add(job);
     }
 
     /// <summary>

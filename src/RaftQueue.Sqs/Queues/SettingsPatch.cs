@@ -1,5 +1,5 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Sqs.Queues;
@@ -25,8 +25,8 @@ internal sealed class SettingsPatch
     /// </summary>
     public void SetHeader(string name, string? value) => _headers[name] = value;
 
-    /// <summary>Returns the body of a <see cref="PutQueueCommand"/>.</summary>
-    public byte[] ToCommand(byte[] queue)
+    /// <summary>Returns the request that merges these changes into the settings of a queue.</summary>
+    public QueueSettingsChange ToChange(byte[] queue)
     {
         var defaults = new Dictionary<string, object?>(_defaults, StringComparer.Ordinal);
         if (_headers.Count > 0)
@@ -38,9 +38,10 @@ internal sealed class SettingsPatch
         Write(new MessagePackWriter(map), settings);
         if (map.Length > JobLimits.MaxSettingsBytes)
             throw new SqsException(SqsError.Invalid("The attributes and tags are too long."));
-        using var command = new PooledBuffer();
-        PutQueueCommand.Write(new MessagePackWriter(command), default, queue, replaceAll: false, map.WrittenSpan);
-        return command.WrittenSpan.ToArray();
+        using var buffer = new PooledBuffer();
+        var change = new QueueSettingsChange(buffer, queue, replaceAll: false, map.WrittenSpan);
+        change.Detach();
+        return change;
     }
 
     private static void Write(in MessagePackWriter writer, Dictionary<string, object?> map)

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Tests.Support;
@@ -69,7 +70,7 @@ public sealed class FuzzTests
                 if (Parsing.Enqueue(body, format, out RequestScratch scratch) is null)
                     Assert.NotEmpty(Parsing.Jobs(scratch));
                 Parsing.Lease(body, format);
-                foreach (CommandType verb in TokensRequest.Verbs)
+                foreach (LeaseVerb verb in TokensRequest.Verbs)
                     Parsing.Tokens(body, format, verb);
                 if (format != BodyFormat.Json)
                     continue;

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Tests.Support;
 
@@ -53,45 +54,42 @@ public sealed class OtherBodyTests
     }
 
     [Theory]
-    [InlineData(CommandType.Ack, "{}", "/acks")]
-    [InlineData(CommandType.Ack, """{"acks":[]}""", "/acks")]
-    [InlineData(CommandType.Ack, """{"acks":{}}""", "/acks")]
-    [InlineData(CommandType.Ack, """{"acks":["t"]}""", "/acks/0")]
-    [InlineData(CommandType.Ack, """{"acks":[{}]}""", "/acks/0/token")]
-    [InlineData(CommandType.Ack, """{"acks":[{"token":1}]}""", "/acks/0/token")]
-    [InlineData(CommandType.Ack, """{"acks":[{"token":null}]}""", "/acks/0/token")]
-    [InlineData(CommandType.Ack, $$"""{"acks":[{"token":"{{LongToken}}"}]}""", "/acks/0/token")]
-    [InlineData(CommandType.Ack, """{"acks":[{"token":"t","error":"e"}]}""", "/acks/0/error")]
-    [InlineData(CommandType.Ack, """{"acks":[{"token":"t","token":"t"}]}""", "/acks/0/token")]
-    [InlineData(CommandType.Ack, """{"nacks":[{"token":"t"}]}""", "/nacks")]
-    [InlineData(CommandType.Nack, """{"nacks":[{"token":"t","delayMs":"1"}]}""", "/nacks/0/delayMs")]
-    [InlineData(CommandType.Nack, """{"nacks":[{"token":"t","dead":1}]}""", "/nacks/0/dead")]
-    [InlineData(CommandType.Nack, """{"nacks":[{"token":"t","error":{}}]}""", "/nacks/0/error")]
-    [InlineData(CommandType.Extend, """{"extends":[{"token":"t"}]}""", "/extends/0/leaseMs")]
-    [InlineData(CommandType.Extend, """{"extends":[{"token":"t","leaseMs":"1"}]}""", "/extends/0/leaseMs")]
-    [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/releases/0/delayMs")]
-    [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/reschedules/0/delayMs")]
+    [InlineData(LeaseVerb.Ack, "{}", "/acks")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[]}""", "/acks")]
+    [InlineData(LeaseVerb.Ack, """{"acks":{}}""", "/acks")]
+    [InlineData(LeaseVerb.Ack, """{"acks":["t"]}""", "/acks/0")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":1}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":null}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, $$"""{"acks":[{"token":"{{LongToken}}"}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","error":"e"}]}""", "/acks/0/error")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","token":"t"}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, """{"nacks":[{"token":"t"}]}""", "/nacks")]
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","delayMs":"1"}]}""", "/nacks/0/delayMs")]
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","dead":1}]}""", "/nacks/0/dead")]
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","error":{}}]}""", "/nacks/0/error")]
+    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t"}]}""", "/extends/0/leaseMs")]
+    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t","leaseMs":"1"}]}""", "/extends/0/leaseMs")]
+    [InlineData(LeaseVerb.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/releases/0/delayMs")]
+    [InlineData(LeaseVerb.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/reschedules/0/delayMs")]
     [InlineData(
-        CommandType.Reschedule,
+        LeaseVerb.Reschedule,
         """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""",
         "/reschedules/0/payloadBase64"
     )]
-    public void AMalformedItemRejectsTheWholeRequest(CommandType verb, string json, string pointer)
+    public void AMalformedItemRejectsTheWholeRequest(LeaseVerb verb, string json, string pointer)
     {
         Problem? problem = Parsing.Tokens(Encoding.UTF8.GetBytes(json), BodyFormat.Json, verb);
         Assert.Contains(pointer, problem!.Errors.Select(error => error.Pointer));
     }
 
     [Theory]
-    [InlineData(CommandType.Nack, """{"nacks":[{"token":"t","delayMs":-1},{"token":"u"}]}""")]
-    [InlineData(CommandType.Extend, """{"extends":[{"token":"t","leaseMs":99},{"token":"u","leaseMs":100}]}""")]
-    [InlineData(CommandType.Release, """{"releases":[{"token":"t","delayMs":9223372036854775807},{"token":"u"}]}""")]
-    [InlineData(CommandType.Reschedule, """{"reschedules":[{"token":"t","runAt":"soon"},{"token":"u","delayMs":0}]}""")]
-    [InlineData(
-        CommandType.Reschedule,
-        """{"reschedules":[{"token":"t","delayMs":1,"priority":10},{"token":"u","delayMs":0}]}"""
-    )]
-    public void AnOutOfRangeValueRejectsOnlyItsOwnToken(CommandType verb, string json)
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","delayMs":-1},{"token":"u"}]}""")]
+    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t","leaseMs":99},{"token":"u","leaseMs":100}]}""")]
+    [InlineData(LeaseVerb.Release, """{"releases":[{"token":"t","delayMs":9223372036854775807},{"token":"u"}]}""")]
+    [InlineData(LeaseVerb.Reschedule, """{"reschedules":[{"token":"t","runAt":"soon"},{"token":"u","delayMs":0}]}""")]
+    [InlineData(LeaseVerb.Reschedule, """{"reschedules":[{"token":"t","delayMs":1,"priority":10},{"token":"u","delayMs":0}]}""")]
+    public void AnOutOfRangeValueRejectsOnlyItsOwnToken(LeaseVerb verb, string json)
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write(Encoding.UTF8.GetBytes(json));
@@ -109,7 +107,7 @@ public sealed class OtherBodyTests
     public void AnErrorBelowALongNameHasAShortPointer()
     {
         byte[] body = [.. "{\""u8, .. Encoding.ASCII.GetBytes(new string('/', 100_000)), .. "\":\""u8, 0xFF, .. "\"}"u8];
-        Problem? problem = Parsing.Tokens(body, BodyFormat.Json, CommandType.Ack);
+        Problem? problem = Parsing.Tokens(body, BodyFormat.Json, LeaseVerb.Ack);
         Assert.InRange(Assert.Single(problem!.Errors).Pointer.Length, 100, 300);
     }
 
@@ -118,7 +116,7 @@ public sealed class OtherBodyTests
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write("""{"nacks":[{"token":"t","delayMs":-1},{"token":"u","delayMs":-2}]}"""u8);
-        using var request = new TokensRequest(new RequestLimits(), scratch, CommandType.Nack, 1, null);
+        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Nack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.NotNull(request.Items[0].Refusal);
         Assert.Same(request.Items[0].Refusal, request.Items[1].Refusal);
@@ -133,7 +131,7 @@ public sealed class OtherBodyTests
                 $"{{\"acks\":[{{\"token\":\"a\",\"result\":\"{new string('x', 1 << 20)}\"}},{{\"token\":\"b\"}}]}}"
             )
         );
-        using var request = new TokensRequest(new RequestLimits(), scratch, CommandType.Ack, 1, null);
+        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal(ProblemCode.PayloadTooLarge, request.Items[0].Refusal!.Code);
         Assert.Null(request.Items[1].Refusal);

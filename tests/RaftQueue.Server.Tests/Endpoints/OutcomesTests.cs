@@ -133,7 +133,7 @@ public sealed class OutcomesTests
             )
         );
         scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{acks}]}}"));
-        using var request = new TokensRequest(new RequestLimits(), scratch, CommandType.Ack, 2, null);
+        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 2, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal([First, Second], request.Batch.Commands().Select(command => command.Shard));
         var results = new TokenResults(request.Batch, outcomes);

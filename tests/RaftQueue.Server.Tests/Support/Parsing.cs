@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Server.Contracts;
 
@@ -39,7 +40,7 @@ internal static class Parsing
         return BodyParsing.Run(request, scratch, format);
     }
 
-    public static Problem? Tokens(byte[] body, BodyFormat format, CommandType verb)
+    public static Problem? Tokens(byte[] body, BodyFormat format, LeaseVerb verb)
     {
         RequestScratch scratch = Receive(body);
         using var request = new TokensRequest(new RequestLimits(), scratch, verb, 1, null);

@@ -1,7 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
@@ -19,7 +19,7 @@ internal static class ScheduleReplies
     {
         if (!ScheduleView.TryRead(ref body, out ScheduleView schedule))
             return false;
-        if (!EnqueueCommand.TryRead(schedule.Spec.Enqueue, out EnqueueCommand enqueue))
+        if (!ScheduleDefinition.TryReadQueue(schedule.Spec, out ReadOnlySpan<byte> queue))
             return false;
         reply.BeginObject();
         reply.Member("name"u8, schedule.Name);
@@ -33,7 +33,7 @@ internal static class ScheduleReplies
             reply.Member("timeZone"u8, schedule.Spec.TimeZone.IsEmpty ? "UTC"u8 : schedule.Spec.TimeZone);
         }
 
-        reply.Member("queue"u8, enqueue.Queue);
+        reply.Member("queue"u8, queue);
         reply.Name("job"u8);
         reply.JsonText(schedule.Spec.Job);
         reply.Member(

@@ -32,7 +32,7 @@ internal static class TokenReplies
         reply.EndArray();
     }
 
-    private static void WriteResult(ReplyWriter reply, CommandType verb, in TokenResult result)
+    private static void WriteResult(ReplyWriter reply, LeaseVerb verb, in TokenResult result)
     {
         if (result.State == TokenState.Invalid)
         {
@@ -57,7 +57,7 @@ internal static class TokenReplies
         );
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);
-        if (verb != CommandType.Extend || result.State != TokenState.Ok)
+        if (verb != LeaseVerb.Extend || result.State != TokenState.Ok)
             return;
         reply.Name("expiresAt"u8);
         reply.Time(result.ExpiresAtMs);

@@ -1,7 +1,5 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
@@ -29,8 +27,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     private byte[] _to = [];
     private bool _all;
 
-    /// <summary>The queue that the filter selects, or empty for all queues.</summary>
-    public byte[] Queue => _filter.Queue;
+    /// <summary>The parsed operation. It is complete only if the body is valid.</summary>
+    public BulkChange? Change { get; private set; }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
@@ -55,8 +53,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         JobFilter filter = _filter.ToFilter();
         if (filter.IsEmpty && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
-        scratch.Command.Clear();
-        BulkCommand.Write(new MessagePackWriter(scratch.Command), key is null ? default : key.Envelope, action, filter, _to);
+        Change = new BulkChange(scratch.Command, key, action, filter, _to);
     }
 
     private void ReadField(scoped ref ValueReader reader, string name)

@@ -8,43 +8,22 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>Parses the dependencies of a request's jobs: <c>dependsOn</c>, <c>onDependencyFailure</c> and <c>ref</c>.</summary>
 /// <param name="shards">The number of shards. An id with a higher shard refers to no job.</param>
 /// <param name="hasRefs">Whether jobs may refer to earlier jobs of the same request.</param>
-/// <param name="missing">Jobs in other shards that are known not to exist. They are replaced by <see cref="NoJob"/>.</param>
-public sealed class DependencyParser(
-    RequestLimits limits,
-    RequestScratch scratch,
-    int shards,
-    bool hasRefs,
-    IReadOnlySet<JobId>? missing = null
-)
+public sealed class DependencyParser(RequestLimits limits, RequestScratch scratch, int shards, bool hasRefs)
 {
-    /// <summary>
-    /// A placeholder for a dependency in another shard that is known not to exist. It is a job id in the command's own shard that
-    /// is never assigned, so the state machine rejects the command as it would for any missing job.
-    /// </summary>
-    public static readonly Dependency NoJob = new()
-    {
-        Sequence = ulong.MaxValue,
-        Slot = JobId.MaxSlot,
-        Shard = -1,
-    };
-
     private static readonly Fields Failures = new("die", "run");
 
     private readonly RequestErrors _errors = scratch.Errors;
-    private List<(int Job, Dependency On)>? _all; // Allocated lazily, because most requests have no dependencies.
+    private List<Dependency>? _all; // Allocated lazily, because most requests have no dependencies.
     private Dictionary<string, int>? _refs;
     private string? _ref;
     private bool _runsAfterFailure;
     private int _first;
     private int _job;
 
-    /// <summary>The dependencies of all jobs in the request, each with the index of the dependent job.</summary>
-    public IReadOnlyList<(int Job, Dependency On)> All => _all ?? [];
-
     /// <summary>Resets the per-job state. Call this before reading each job.</summary>
     public void Begin()
     {
-        _first = All.Count;
+        _first = _all?.Count ?? 0;
         _ref = null;
         _runsAfterFailure = false;
     }
@@ -81,7 +60,7 @@ public sealed class DependencyParser(
         var writer = new MessagePackWriter(scratch.Dependencies);
         DependencyList.WriteStart(writer, _all.Count - _first, _runsAfterFailure);
         for (int i = _first; i < _all.Count; i++)
-            _all[i].On.Write(writer);
+            _all[i].Write(writer);
         return scratch.Dependencies.WrittenSpan;
     }
 
@@ -121,7 +100,7 @@ public sealed class DependencyParser(
             {
                 isFull |= _all.Count == JobLimits.MaxDependencies;
                 if (!isFull)
-                    _all.Add((_job, job));
+                    _all.Add(job);
             }
         }
 
@@ -145,14 +124,12 @@ public sealed class DependencyParser(
         }
 
         if (JobId.TryParse(text, out JobId id) && id.Slot != 0 && id.Shard.Value < shards)
-            return missing?.Contains(id) == true
-                ? NoJob
-                : new Dependency
-                {
-                    Sequence = id.Sequence,
-                    Slot = id.Slot,
-                    Shard = id.Shard.Value,
-                };
+            return new Dependency
+            {
+                Sequence = id.Sequence,
+                Slot = id.Slot,
+                Shard = id.Shard.Value,
+            };
         _errors.Add(ProblemCode.JobNotFound, null, $"Job {Fields.ForDisplay(text)} does not exist.");
         return null;
     }

@@ -1,7 +1,5 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
@@ -9,16 +7,12 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="queue">A valid queue name.</param>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="traceParent">The request's trace context, or empty.</param>
-/// <param name="missing">
-/// Jobs in other shards that are known not to exist. A dependency on one causes the command to be rejected.
-/// </param>
 public sealed class EnqueueRequest(
     RequestLimits limits,
     RequestScratch scratch,
     byte[] queue,
     IdempotencyKey? key,
-    ReadOnlyMemory<byte> traceParent,
-    IReadOnlySet<JobId>? missing = null
+    ReadOnlyMemory<byte> traceParent
 ) : BodyRequest
 {
     private readonly RequestErrors _errors = scratch.Errors;
@@ -26,7 +20,7 @@ public sealed class EnqueueRequest(
         limits,
         scratch,
         traceParent,
-        new DependencyParser(limits, scratch, ushort.MaxValue + 1, hasRefs: true, missing)
+        new DependencyParser(limits, scratch, ushort.MaxValue + 1, hasRefs: true)
     );
 
     /// <summary>
@@ -35,8 +29,8 @@ public sealed class EnqueueRequest(
     /// </summary>
     public bool IsSingle { get; private set; } = true;
 
-    /// <summary>The jobs' dependencies, each with the index of the dependent job. Their existence is not checked here.</summary>
-    public IReadOnlyList<(int Job, Dependency On)> Dependencies => _parser.Dependencies!.All;
+    /// <summary>The parsed jobs. They are complete only if the body is valid.</summary>
+    public NewJobs? Jobs { get; private set; }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
@@ -58,8 +52,11 @@ public sealed class EnqueueRequest(
         if (IsSingle)
         {
             _parser.Finish(ref job, members);
-            if (!_errors.Any)
-                job.Write(Start(jobCount: 1));
+            if (_errors.Any)
+                return;
+            var builder = new EnqueueBuilder(scratch.Command, queue, key, isSingle: true);
+            builder.Add(job);
+            Jobs = builder.Finish();
         }
         else if (members.Count > 1)
         {
@@ -67,28 +64,20 @@ public sealed class EnqueueRequest(
         }
     }
 
-    private MessagePackWriter Start(int jobCount)
-    {
-        var writer = new MessagePackWriter(scratch.Command);
-        EnqueueCommand.WriteStart(writer, key is null ? default : key.Envelope, queue, IsSingle, jobCount);
-        return writer;
-    }
-
     private void ReadBatch(scoped ref ValueReader reader, string name)
     {
         IsSingle = false;
         if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, limits.BatchJobs, out ArrayItems jobs))
             return;
-        MessagePackWriter writer = Start(ushort.MaxValue);
-        int header = scratch.Command.Length - MessagePackPatching.HeaderBytes;
+        var builder = new EnqueueBuilder(scratch.Command, queue, key, isSingle: false);
         while (jobs.Next(ref reader))
         {
             var job = new JobSpec();
             _parser.Read(ref reader, ref job);
             if (!_errors.Any)
-                job.Write(writer);
+                builder.Add(job);
         }
 
-        MessagePackPatching.SetCount(scratch.Command, header, jobs.Count);
+        Jobs = builder.Finish();
     }
 }

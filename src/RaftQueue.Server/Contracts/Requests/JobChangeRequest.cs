@@ -1,7 +1,5 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
-using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
@@ -25,6 +23,9 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
     /// <summary>The job fields that the request changes.</summary>
     public ChangedFields Changed { get; private set; }
 
+    /// <summary>The parsed change, or null if the body is invalid.</summary>
+    public JobChange? Change { get; private set; }
+
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
@@ -44,10 +45,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
             _errors.Add($"Must change at least one field; {Names.Hint}.");
         if (_errors.Any)
             return;
-        scratch.Command.Clear();
-        var writer = new MessagePackWriter(scratch.Command);
-        ChangeCommand.WriteStart(writer, key is null ? default : key.Envelope, id, ifVersion, Changed);
-        job.Write(writer);
+        Change = new JobChange(scratch.Command, key, id, ifVersion, Changed, job);
     }
 
     /// <summary>

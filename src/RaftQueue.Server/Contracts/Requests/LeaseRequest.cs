@@ -109,11 +109,11 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
         {
             if (reader.TryTakeNull())
                 continue;
-            CommandType verb = list switch
+            LeaseVerb verb = list switch
             {
-                "acks" => CommandType.Ack,
-                "nacks" => CommandType.Nack,
-                _ => CommandType.Reschedule,
+                "acks" => LeaseVerb.Ack,
+                "nacks" => LeaseVerb.Nack,
+                _ => LeaseVerb.Reschedule,
             };
             var tokens = new TokensRequest(limits, scratch, verb, shards, _finishKey?.Part(verb));
             _finish.Add(tokens);

@@ -1,13 +1,13 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
 /// The body of a PUT or PATCH of a queue. It is validated and then copied unchanged into the settings map of
-/// <see cref="PutQueueCommand"/>, except that <c>jitter</c> is stored as <c>jitterPpm</c>. Null resets a setting to its default
-/// (RFC 7396).
+/// <see cref="QueueSettingsChange"/>, except that <c>jitter</c> is stored as <c>jitterPpm</c>. Null resets a setting to its
+/// default (RFC 7396).
 /// </summary>
 /// <param name="queue">A valid queue name.</param>
 /// <param name="replaceAll">True for PUT, false for PATCH.</param>
@@ -54,6 +54,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
 
     private readonly RequestErrors _errors = scratch.Errors;
 
+    /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
+    public QueueSettingsChange? Change { get; private set; }
+
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {
@@ -68,8 +71,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         Copy(ref settings, new MessagePackWriter(scratch.Payload));
         if (scratch.Payload.Length > JobLimits.MaxSettingsBytes)
             _errors.Add("The settings are too large.");
-        scratch.Command.Clear();
-        PutQueueCommand.Write(new MessagePackWriter(scratch.Command), default, queue, replaceAll, scratch.Payload.WrittenSpan);
+        Change = new QueueSettingsChange(scratch.Command, queue, replaceAll, scratch.Payload.WrittenSpan);
     }
 
     private void CheckSetting(scoped ref ValueReader reader, string name)

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.MessagePack;
+using RaftQueue.JobService;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Contracts;
@@ -23,6 +22,9 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
 
     /// <summary>The queue into which the schedule enqueues its jobs.</summary>
     public byte[] Queue { get; private set; } = [];
+
+    /// <summary>The parsed schedule. It is complete only if the body is valid.</summary>
+    public ScheduleDefinition? Definition { get; private set; }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
@@ -129,10 +131,6 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
 
     private void Write(ReadOnlySpan<byte> text, scoped in JobSpec job)
     {
-        using var enqueue = new PooledBuffer();
-        var writer = new MessagePackWriter(enqueue);
-        EnqueueCommand.WriteStart(writer, default, Queue, single: true, jobCount: 1);
-        job.Write(writer);
         var spec = new ScheduleSpec
         {
             Cron = Encoding.UTF8.GetBytes(_cron ?? ""),
@@ -141,11 +139,9 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             Missed = _missed,
             SkipsOverlap = _skipsOverlap,
             Job = text,
-            Enqueue = enqueue.WrittenSpan,
         };
-        scratch.Command.Clear();
-        PutScheduleCommand.Write(new MessagePackWriter(scratch.Command), default, schedule, spec);
-        if (scratch.Command.Length > JobLimits.MaxScheduleBytes)
+        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job);
+        if (Definition.IsTooLarge)
             _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
     }
 }

@@ -4,20 +4,20 @@ using RaftQueue.JobService;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>Parses one item of an ack, nack, extend, release or reschedule request: a lease token and its options.</summary>
-internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards) : IDisposable
+internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards) : IDisposable
 {
     /// <summary>
     /// The maximum length of a token string, valid or not. It is limited because the response echoes each token.
     /// </summary>
     private const int MaxTokenBytes = 256;
 
-    private static readonly Dictionary<CommandType, Fields> Names = new()
+    private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
-        [CommandType.Ack] = new("token", "result", "then"),
-        [CommandType.Nack] = new("token", "error", "delayMs", "dead", "then"),
-        [CommandType.Extend] = new("token", "leaseMs", "progress"),
-        [CommandType.Release] = new("token", "delayMs"),
-        [CommandType.Reschedule] = new(
+        [LeaseVerb.Ack] = new("token", "result", "then"),
+        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then"),
+        [LeaseVerb.Extend] = new("token", "leaseMs", "progress"),
+        [LeaseVerb.Release] = new("token", "delayMs"),
+        [LeaseVerb.Reschedule] = new(
             "token",
             "delayMs",
             "runAt",
@@ -37,7 +37,7 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     private FollowUpParser? _followUps;
 
     /// <summary>The operations that take a lease token: ack, nack, extend, release and reschedule.</summary>
-    public static IReadOnlyCollection<CommandType> Verbs => Names.Keys;
+    public static IReadOnlyCollection<LeaseVerb> Verbs => Names.Keys;
 
     /// <summary>One parsed item. It points into the body and the scratch buffers.</summary>
     public ref struct Draft
@@ -200,10 +200,10 @@ internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scrat
     {
         switch (verb)
         {
-            case CommandType.Extend when draft.Update.LeaseMs is null && !_values.Any:
+            case LeaseVerb.Extend when draft.Update.LeaseMs is null && !_values.Any:
                 _errors.Add("leaseMs", "This field is required.");
                 break;
-            case CommandType.Reschedule when !_values.Any:
+            case LeaseVerb.Reschedule when !_values.Any:
                 if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null)
                     _errors.Add("delayMs", "Either delayMs or runAt is required.");
                 if (draft.Update.Job.DelayMs is not null && draft.Update.Job.RunAtMs is not null)

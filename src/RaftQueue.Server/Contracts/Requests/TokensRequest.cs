@@ -1,4 +1,3 @@
-using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
@@ -11,11 +10,11 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, CommandType verb, int shards, IdempotencyKey? key)
+public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards, IdempotencyKey? key)
     : BodyRequest,
         IDisposable
 {
-    private static readonly Dictionary<CommandType, Fields> Names = TokenItemParser.Verbs.ToDictionary(
+    private static readonly Dictionary<LeaseVerb, Fields> Names = TokenItemParser.Verbs.ToDictionary(
         verb => verb,
         verb => new Fields($"{verb.ToString().ToLowerInvariant()}s")
     );
@@ -26,9 +25,9 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
 
     /// <summary>
     /// The operations that take a lease token. The body's list is named after the operation, such as <c>acks</c> for
-    /// <see cref="CommandType.Ack"/>.
+    /// <see cref="LeaseVerb.Ack"/>.
     /// </summary>
-    public static IReadOnlyCollection<CommandType> Verbs => TokenItemParser.Verbs;
+    public static IReadOnlyCollection<LeaseVerb> Verbs => TokenItemParser.Verbs;
 
     public IReadOnlyList<TokenItem> Items => _items;
 

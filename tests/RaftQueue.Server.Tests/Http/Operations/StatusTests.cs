@@ -2,8 +2,8 @@ using System.Diagnostics.Metrics;
 using System.Text.Json.Nodes;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Administration;
 using RaftQueue.Server.Contracts;
-using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;
 

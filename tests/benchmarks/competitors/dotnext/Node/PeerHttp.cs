@@ -128,7 +128,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
     private async Task AckAsync(HttpContext http, RequestScratch scratch)
     {
-        using var request = new TokensRequest(_limits, scratch, CommandType.Ack, shards: 1, key: null);
+        using var request = new TokensRequest(_limits, scratch, LeaseVerb.Ack, shards: 1, key: null);
         if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem)
         {
             await RejectAsync(http, problem);

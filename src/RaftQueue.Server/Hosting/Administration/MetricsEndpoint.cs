@@ -2,10 +2,12 @@ using System.Diagnostics.Metrics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using RaftQueue.Server.Endpoints;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 using RaftQueue.Server.Observability;
 
-namespace RaftQueue.Server.Endpoints;
+namespace RaftQueue.Server.Administration;
 
 /// <summary><c>GET /metrics</c>: the metrics of this node, its HTTP server and .NET in the Prometheus text format.</summary>
 internal static class MetricsEndpoint

@@ -4,9 +4,9 @@ using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
-using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Http;
 
-namespace RaftQueue.Server.Http;
+namespace RaftQueue.Server.Hosting;
 
 /// <summary>The state and services that all endpoints of one node share. Thread-safe.</summary>
 internal sealed class ServerContext(Node node, ServerOptions options, IClock clock, ILogger logger, OpenConnections connections)
@@ -16,6 +16,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     private int _inFlight;
     private volatile bool _isRemoved;
 
+    /// <summary>Gets the node, for hosting and administration. Protocol code uses <see cref="Services"/> instead.</summary>
     public Node Node => node;
 
     public ServerOptions Options => options;
@@ -43,17 +44,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public ObjectPool<ReplyWriter> Replies { get; } = ObjectPool.Create<ReplyWriter>();
 
-    public LeaseService Leases { get; } = new(node);
-
-    public DependencyService Dependencies { get; } = new(node);
-
-    public JobLists JobLists { get; } = new(node);
-
-    public OperationService Operations { get; } = new(node);
-
-    public ScheduleService Schedules { get; } = new(node);
-
-    public LimitService LimitService { get; } = new(node);
+    public NodeServices Services { get; } = new(node);
 
     public int InFlight => Volatile.Read(ref _inFlight);
 
@@ -84,7 +75,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public void Dispose()
     {
         Limiter.Dispose();
-        JobLists.Dispose();
+        Services.Dispose();
         _stopping.Dispose();
     }
 }

@@ -5,9 +5,10 @@ using Microsoft.AspNetCore.Routing;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
-namespace RaftQueue.Server.Endpoints;
+namespace RaftQueue.Server.Administration;
 
 /// <summary>
 /// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c> and <c>DELETE /v1/cluster/members/{id}</c>. All shards are
@@ -30,7 +31,7 @@ internal static class ClusterChangeEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
         context.ReleaseScratch();
-        IReadOnlyList<ShardId> shards = request.Shard is { } one ? [one] : context.Node.Shards;
+        IReadOnlyList<ShardId> shards = request.Shard is { } one ? [one] : context.Server.Node.Shards;
         var change = new ClusterChange(ClusterChangeKind.Lead, request.To);
         if (await ChangeAsync(context, shards, change).ConfigureAwait(false) is { } refused)
             return refused;
@@ -47,7 +48,7 @@ internal static class ClusterChangeEndpoints
             return invalid;
         context.ReleaseScratch();
         var change = new ClusterChange(ClusterChangeKind.Add, request.Id) { Peer = request.Peer, Http = request.Http };
-        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused)
+        if (await ChangeAsync(context, context.Server.Node.Shards, change).ConfigureAwait(false) is { } refused)
             return refused;
         return await context
             .WriteAsync(
@@ -70,7 +71,7 @@ internal static class ClusterChangeEndpoints
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1)
             return NotAMember(context, text);
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
-        if (await ChangeAsync(context, context.Node.Shards, change).ConfigureAwait(false) is { } refused)
+        if (await ChangeAsync(context, context.Server.Node.Shards, change).ConfigureAwait(false) is { } refused)
             return refused;
         return await context.WriteAsync(StatusCodes.Status202Accepted, new { id }).ConfigureAwait(false);
     }
@@ -78,7 +79,7 @@ internal static class ClusterChangeEndpoints
     /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>
     private static async Task<Problem?> ChangeAsync(RequestContext context, IReadOnlyList<ShardId> shards, ClusterChange change)
     {
-        ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Node.ChangeAsync(shard, change)))
+        ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Server.Node.ChangeAsync(shard, change)))
             .ConfigureAwait(false);
         // Ignore shards in which the node is no longer a member, because an earlier removal may have succeeded in only some
         // shards.
@@ -157,5 +158,5 @@ internal static class ClusterChangeEndpoints
             : $": node {string.Join(", node ", silent)} {(silent.Length == 1 ? "is" : "are")} unreachable";
     }
 
-    private static IReadOnlyList<MemberStatus> Members(RequestContext context) => context.Node.Status().Shards[0].Members;
+    private static IReadOnlyList<MemberStatus> Members(RequestContext context) => context.Server.Node.Status().Shards[0].Members;
 }

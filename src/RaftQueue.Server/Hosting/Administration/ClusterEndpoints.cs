@@ -5,10 +5,11 @@ using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
-namespace RaftQueue.Server.Endpoints;
+namespace RaftQueue.Server.Administration;
 
 /// <summary>
 /// <c>GET /v1/cluster</c>: the local view of the node that receives the request. It does not wait for a leader.
@@ -27,13 +28,13 @@ internal static class ClusterEndpoints
         query.Consistency();
         if (query.End() is { } error)
             return error;
-        NodeStatus status = context.Node.Status();
+        NodeStatus status = context.Server.Node.Status();
         var hashes = new Dictionary<ushort, (LogIndex Index, ulong Hash)?>();
         foreach (ShardStatus shard in status.Shards)
         {
             hashes[shard.Id.Value] =
                 hashAt is not { } index ? (shard.HashIndex, shard.StateHash)
-                : await context.Node.StateHashAtAsync(shard.Id, new LogIndex(index)).ConfigureAwait(false) is { } hash
+                : await context.Server.Node.StateHashAtAsync(shard.Id, new LogIndex(index)).ConfigureAwait(false) is { } hash
                     ? (new LogIndex(index), hash)
                 : null;
         }

@@ -4,9 +4,11 @@ using Microsoft.AspNetCore.Routing;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Endpoints;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
-namespace RaftQueue.Server.Endpoints;
+namespace RaftQueue.Server.Administration;
 
 /// <summary><c>POST /v1/cluster/checkpoint</c>, and <c>GET /v1/cluster/backup</c>, which starts by taking a checkpoint.</summary>
 internal static class BackupEndpoints
@@ -69,7 +71,7 @@ internal static class BackupEndpoints
         try
         {
             NotAppliedReason failure = await context
-                .Node.WriteBackupAsync(
+                .Server.Node.WriteBackupAsync(
                     response.Body,
                     positions =>
                     {
@@ -110,7 +112,7 @@ internal static class BackupEndpoints
             for (int i = 0; i < positions.Length; i++)
             {
                 var shard = new ShardId((ushort)i);
-                CommandOutcome requested = await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                CommandOutcome requested = await context.Server.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
                 if (Outcomes.Undecided(requested) is { } problem)
                     return problem;
                 positions[i] = (shard, requested.Index);
@@ -118,12 +120,12 @@ internal static class BackupEndpoints
 
             foreach ((ShardId shard, LogIndex index) in positions)
             {
-                Task<bool> IsWrittenAsync() => context.Node.IsCheckpointedAsync(shard, index).WaitAsync(timeout.Token);
+                Task<bool> IsWrittenAsync() => context.Server.Node.IsCheckpointedAsync(shard, index).WaitAsync(timeout.Token);
                 for (long waited = PollMs; !await IsWrittenAsync().ConfigureAwait(false); waited += PollMs)
                 {
                     await Task.Delay(TimeSpan.FromMilliseconds(PollMs), timeout.Token).ConfigureAwait(false);
                     if (waited % RetryMs == 0)
-                        await context.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                        await context.Server.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
                 }
             }
         }

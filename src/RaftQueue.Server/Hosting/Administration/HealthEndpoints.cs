@@ -3,9 +3,11 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Endpoints;
+using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
-namespace RaftQueue.Server.Endpoints;
+namespace RaftQueue.Server.Administration;
 
 /// <summary><c>/healthz/live</c> and <c>/healthz/ready</c>. Both respond without waiting.</summary>
 internal static class HealthEndpoints
@@ -24,7 +26,7 @@ internal static class HealthEndpoints
             .MapGetAndHead(
                 "/healthz/ready",
                 server.Handle(WorkLane.Status, static context =>
-                    context.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
+                    context.Server.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
                         ? context.WriteAsync(StatusCodes.Status200OK, new { status = "ready" })
                         : Task.FromResult<Problem?>(
                             context.Server.IsRemoved

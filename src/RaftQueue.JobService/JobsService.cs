@@ -1,0 +1,79 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+
+namespace RaftQueue.JobService;
+
+/// <summary>Enqueues, reads, cancels, retries and changes jobs. Thread-safe.</summary>
+public sealed class JobsService(Node node)
+{
+    private readonly DependencyService _dependencies = new(node);
+
+    /// <summary>Returns whether an enqueue would wait for capacity if the queue were full.</summary>
+    public bool WaitsWhenFull(Caller caller, byte[] queue) => node.WaitsWhenFull(ShardOf(queue), queue);
+
+    /// <summary>Enqueues jobs atomically, after checking their dependencies in other shards.</summary>
+    /// <param name="waitMs">The maximum time to wait for capacity if the queue has <c>onFull: wait</c>.</param>
+    /// <param name="aborted">Abandons the request if it is still waiting for capacity.</param>
+    public async ValueTask<EnqueueOutcome> EnqueueAsync(Caller caller, NewJobs jobs, long waitMs, CancellationToken aborted)
+    {
+        ShardId shard = ShardOf(jobs.Queue);
+        ReadOnlyMemory<byte> body = jobs.Body;
+        List<(int Job, JobId Id)>? missing = null;
+        if (jobs.DependenciesOutside(shard) is { Count: > 0 } others)
+        {
+            // An enqueue command can check only its own shard, so the other shards first retain the outcomes of their jobs. Even
+            // if the outcome of that step is unknown, the enqueue itself has not been submitted and is therefore not applied.
+            var ids = new HashSet<JobId>();
+            if (await _dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
+            {
+                NotAppliedReason reason = failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader;
+                return new EnqueueOutcome(CommandOutcome.NotApplied(shard, reason), jobs.IsSingle);
+            }
+
+            // A request with missing dependencies is still submitted, because only the shard knows whether it is a retry of a
+            // successful request or a duplicate of an existing unique job.
+            missing = MissingDependencies.Among(others, ids);
+            if (missing.Count > 0)
+                body = MissingDependencies.Replace(body.Span, ids);
+        }
+
+        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
+        return new EnqueueOutcome(outcome, jobs.IsSingle) { Missing = missing };
+    }
+
+    /// <summary>
+    /// Reads a job as an encoded <see cref="JobView"/>, waiting up to <paramref name="waitMs"/> for it to finish. If
+    /// <paramref name="aborted"/> is signaled during the wait, the read is undecided.
+    /// </summary>
+    public ValueTask<ReadOutcome> GetAsync(
+        Caller caller,
+        JobId id,
+        long waitMs,
+        ReadConsistency consistency,
+        CancellationToken aborted
+    ) => node.ReadJobAsync(id, withPayload: true, waitMs, consistency, aborted);
+
+    /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
+    public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion) =>
+        CancelOrRetryAsync(CommandType.Cancel, id, ifVersion, key: null);
+
+    /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
+    public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key) =>
+        CancelOrRetryAsync(CommandType.Retry, id, ifVersion, key);
+
+    public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
+        new(await node.SubmitAsync(change.Id.Shard, CommandType.Change, change.Body.Span).ConfigureAwait(false));
+
+    private async Task<JobOutcome> CancelOrRetryAsync(CommandType type, JobId id, long? ifVersion, IdempotencyKey? key)
+    {
+        using var body = new PooledBuffer(256);
+        CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion);
+        return new(await node.SubmitAsync(id.Shard, type, body).ConfigureAwait(false));
+    }
+
+    private ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);
+}

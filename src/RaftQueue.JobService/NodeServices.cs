@@ -1,0 +1,29 @@
+using RaftQueue.Runtime;
+
+namespace RaftQueue.JobService;
+
+/// <summary>The services of one node. They are the only way for a protocol to read or change the state. Thread-safe.</summary>
+public sealed class NodeServices(Node node) : IDisposable
+{
+    public int ShardCount => node.Shards.Count;
+
+    public JobsService Jobs { get; } = new(node);
+
+    public LeaseService Leases { get; } = new(node);
+
+    public QueueService Queues { get; } = new(node);
+
+    public DependencyService Dependencies { get; } = new(node);
+
+    public JobLists Lists { get; } = new(node);
+
+    public OperationService Operations { get; } = new(node);
+
+    public ScheduleService Schedules { get; } = new(node);
+
+    public LimitService Limits { get; } = new(node);
+
+    public ActivityService Activity { get; } = new(node);
+
+    public void Dispose() => Lists.Dispose();
+}

@@ -1,0 +1,21 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.JobService;
+
+/// <summary>An action on all jobs that match a filter.</summary>
+public sealed class BulkChange : EncodedRequest
+{
+    /// <summary>Encodes the change into <paramref name="buffer"/>. <paramref name="to"/> is the destination of a move.</summary>
+    public BulkChange(PooledBuffer buffer, IdempotencyKey? key, BulkAction action, scoped in JobFilter filter, byte[]? to = null)
+        : base(buffer)
+    {
+        Queue = filter.Queue.ToArray();
+        buffer.Clear();
+        BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
+    }
+
+    /// <summary>The queue that the filter selects, or empty for all queues.</summary>
+    internal byte[] Queue { get; }
+}

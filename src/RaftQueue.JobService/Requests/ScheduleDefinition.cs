@@ -1,0 +1,39 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.JobService;
+
+/// <summary>A recurring schedule to create or replace.</summary>
+public sealed class ScheduleDefinition : EncodedRequest
+{
+    /// <summary>Encodes the schedule into <paramref name="buffer"/>.</summary>
+    /// <param name="name">A valid name.</param>
+    /// <param name="queue">The queue that receives the schedule's jobs.</param>
+    /// <param name="spec">The schedule, except for <see cref="ScheduleSpec.Enqueue"/>, which is built from the job.</param>
+    public ScheduleDefinition(PooledBuffer buffer, byte[] name, byte[] queue, scoped ScheduleSpec spec, scoped in JobSpec job)
+        : base(buffer)
+    {
+        (Name, Queue) = (name, queue);
+        using var enqueue = new PooledBuffer();
+        new EnqueueBuilder(enqueue, queue, key: null, isSingle: true).Add(job);
+        buffer.Clear();
+        PutScheduleCommand.Write(new MessagePackWriter(buffer), default, name, spec with { Enqueue = enqueue.WrittenSpan });
+        IsTooLarge = buffer.Length > JobLimits.MaxScheduleBytes;
+    }
+
+    /// <summary>Whether the schedule exceeds <see cref="JobLimits.MaxScheduleBytes"/>.</summary>
+    public bool IsTooLarge { get; }
+
+    internal byte[] Name { get; }
+
+    internal byte[] Queue { get; }
+
+    /// <summary>Reads the queue of a stored schedule. Returns false if the schedule cannot be decoded.</summary>
+    public static bool TryReadQueue(ScheduleSpec spec, out ReadOnlySpan<byte> queue)
+    {
+        bool isRead = EnqueueCommand.TryRead(spec.Enqueue, out EnqueueCommand enqueue);
+        queue = enqueue.Queue;
+        return isRead;
+    }
+}

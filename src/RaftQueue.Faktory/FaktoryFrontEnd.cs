@@ -55,7 +55,7 @@ public sealed class FaktoryFrontEnd(
         Interlocked.Increment(ref _connections);
         try
         {
-            await new Session(this, client).RunAsync().ConfigureAwait(false);
+            await new Session(this, client).RunAsync();
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested || client.Closed.IsCancellationRequested)
         {
@@ -82,7 +82,7 @@ public sealed class FaktoryFrontEnd(
     )
     {
         byte[] text = Encoding.ASCII.GetBytes(token.ToString());
-        return (await requests.FinishAsync(caller, MakeBatch, CancellationToken.None).ConfigureAwait(false))[0];
+        return (await requests.FinishAsync(caller, MakeBatch, CancellationToken.None))[0];
 
         TokenBatch MakeBatch()
         {

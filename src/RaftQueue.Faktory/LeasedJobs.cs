@@ -55,15 +55,13 @@ internal sealed class LeasedJobs(RetryingRequests requests) : IDisposable
             throw new FaktoryException(FaktoryException.NoLeader);
         for (JobPosition? next = default(JobPosition); next is { } cursor; )
         {
-            JobPage? page = await requests
-                .Services.Lists.ReadAsync(
-                    caller,
-                    query,
-                    new JobListCursor(cursor, NewestFirst: false),
-                    JobsPerPage,
-                    CancellationToken.None
-                )
-                .ConfigureAwait(false);
+            JobPage? page = await requests.Services.Lists.ReadAsync(
+                caller,
+                query,
+                new JobListCursor(cursor, NewestFirst: false),
+                JobsPerPage,
+                CancellationToken.None
+            );
             if (page is null)
                 throw new FaktoryException(FaktoryException.NoLeader);
             foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)

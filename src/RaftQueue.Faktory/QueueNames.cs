@@ -31,9 +31,7 @@ internal static class QueueNames
         string after = "";
         for (bool hasMore = true; hasMore; )
         {
-            ReadOutcome[] reads = await queues
-                .ListAsync(caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
-                .ConfigureAwait(false);
+            ReadOutcome[] reads = await queues.ListAsync(caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows);
             if (Array.Exists(reads, static read => !read.Decided))
                 throw new FaktoryException("this node has no state yet");
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = NamedRows.Merge(reads, PageRows);

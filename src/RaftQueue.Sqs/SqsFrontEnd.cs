@@ -56,9 +56,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
                     new SqsError(400, "InvalidAction", $"The action {MessageText.Sanitize(name)} is not supported.")
                 );
             RequestFields fields = request.Target is null ? FormFields.Parse(request.Body.Span) : JsonFields.Parse(request.Body);
-            Action<ReplyWriter> reply = await action
-                .RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone))
-                .ConfigureAwait(false);
+            Action<ReplyWriter> reply = await action.RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone));
             return request.Target is null
                 ? XmlReplyWriter.Write(name, request.RequestId, reply)
                 : JsonReplyWriter.Write(request.RequestId, reply);

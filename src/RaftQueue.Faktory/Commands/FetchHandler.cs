@@ -30,9 +30,7 @@ internal static class FetchHandler
         ];
         if (queues.Length > JobLimits.MaxQueuesPerLease)
             throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
-        LeaseOutcome outcome = await context
-            .FrontEnd.Requests.LeaseAsync(context.Caller, Order, WaitMs, context.Aborted)
-            .ConfigureAwait(false);
+        LeaseOutcome outcome = await context.FrontEnd.Requests.LeaseAsync(context.Caller, Order, WaitMs, context.Aborted);
         if (outcome.IsGrant)
             return await DeliverAsync(context, outcome);
         // During an outage, a waiting worker gets an empty response instead of an error.
@@ -58,9 +56,12 @@ internal static class FetchHandler
         // never extend a lease, so apply that duration here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)
         {
-            TokenResult extended = await context
-                .FrontEnd.FinishAsync(context.Caller, LeaseVerb.Extend, job.Token, leaseMs: job.ReserveMs)
-                .ConfigureAwait(false);
+            TokenResult extended = await context.FrontEnd.FinishAsync(
+                context.Caller,
+                LeaseVerb.Extend,
+                job.Token,
+                leaseMs: job.ReserveMs
+            );
             if (extended.State == TokenState.LeaseLost)
                 return Reply.Null;
         }

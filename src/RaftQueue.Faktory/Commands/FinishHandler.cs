@@ -15,22 +15,22 @@ internal static class FinishHandler
     public static async Task<ReadOnlyMemory<byte>> AckAsync(CommandContext context)
     {
         using JsonDocument json = JsonText.ParseObject(context.Arguments);
-        await FinishAsync(context, LeaseVerb.Ack, JidOf(json), error: []).ConfigureAwait(false);
+        await FinishAsync(context, LeaseVerb.Ack, JidOf(json), error: []);
         return Reply.Ok;
     }
 
     public static async Task<ReadOnlyMemory<byte>> FailAsync(CommandContext context)
     {
         using JsonDocument json = JsonText.ParseObject(context.Arguments);
-        await FinishAsync(context, LeaseVerb.Nack, JidOf(json), ErrorOf(json.RootElement)).ConfigureAwait(false);
+        await FinishAsync(context, LeaseVerb.Nack, JidOf(json), ErrorOf(json.RootElement));
         return Reply.Ok;
     }
 
     private static async Task FinishAsync(CommandContext context, LeaseVerb verb, string jid, byte[] error)
     {
-        if (await context.FrontEnd.Leased.FindAsync(context.Caller, jid, context.Worker).ConfigureAwait(false) is not { } token)
+        if (await context.FrontEnd.Leased.FindAsync(context.Caller, jid, context.Worker) is not { } token)
             return;
-        TokenResult result = await context.FrontEnd.FinishAsync(context.Caller, verb, token, error).ConfigureAwait(false);
+        TokenResult result = await context.FrontEnd.FinishAsync(context.Caller, verb, token, error);
         if (result.State is TokenState.NotApplied or TokenState.Unknown)
             throw new FaktoryException(FaktoryException.NoLeader);
         context.FrontEnd.Leased.Remove(jid);

@@ -20,17 +20,15 @@ internal static class InfoHandler
         long retrying = 0,
             failed = 0,
             succeeded = 0;
-        await QueueNames
-            .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
-            {
-                queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
-                for (int i = 0; i < states.Length; i++)
-                    states[i] += queue.CountOf((JobState)i);
-                retrying += queue.Retrying;
-                failed += queue.FailedTotal;
-                succeeded += queue.SucceededTotal;
-            })
-            .ConfigureAwait(false);
+        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
+        {
+            queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
+            for (int i = 0; i < states.Length; i++)
+                states[i] += queue.CountOf((JobState)i);
+            retrying += queue.Retrying;
+            failed += queue.FailedTotal;
+            succeeded += queue.SucceededTotal;
+        });
         var information = new JsonObject
         {
             ["server_utc_time"] = DateTimeOffset

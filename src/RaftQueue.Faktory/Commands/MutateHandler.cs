@@ -31,16 +31,15 @@ internal static class MutateHandler
             _ => throw new FaktoryException("unknown mutate operation"),
         };
         await ChangeAsync(
-                context,
-                action,
-                new()
-                {
-                    States = 1 << (int)(isDead ? JobState.Dead : JobState.Scheduled),
-                    Retrying = isDead ? null : target == "retries",
-                    Type = Encoding.UTF8.GetBytes(TypeOf(json.RootElement)),
-                }
-            )
-            .ConfigureAwait(false);
+            context,
+            action,
+            new()
+            {
+                States = 1 << (int)(isDead ? JobState.Dead : JobState.Scheduled),
+                Retrying = isDead ? null : target == "retries",
+                Type = Encoding.UTF8.GetBytes(TypeOf(json.RootElement)),
+            }
+        );
         return Reply.Ok;
     }
 

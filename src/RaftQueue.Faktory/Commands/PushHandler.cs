@@ -17,9 +17,7 @@ internal static class PushHandler
     {
         using JsonDocument json = JsonText.Parse(context.Arguments);
         var job = PushedJob.Read(json.RootElement, context.FrontEnd.Limits);
-        return await EnqueueAsync(context, [job], part: 0).ConfigureAwait(false) is { } error
-            ? throw new FaktoryException(error)
-            : Reply.Ok;
+        return await EnqueueAsync(context, [job], part: 0) is { } error ? throw new FaktoryException(error) : Reply.Ok;
     }
 
     /// <summary>
@@ -52,8 +50,7 @@ internal static class PushHandler
             .. jobs.GroupBy(static job => Encoding.ASCII.GetString(job.Queue), StringComparer.Ordinal)
                 .SelectMany(queue => queue.Chunk(context.FrontEnd.Limits.BatchJobs)),
         ];
-        string?[] partErrors = await Task.WhenAll(parts.Select((part, number) => EnqueueAsync(context, part, number)))
-            .ConfigureAwait(false);
+        string?[] partErrors = await Task.WhenAll(parts.Select((part, number) => EnqueueAsync(context, part, number)));
         for (int i = 0; i < parts.Length; i++)
         {
             foreach (PushedJob job in partErrors[i] is null ? [] : parts[i])

@@ -17,16 +17,16 @@ internal static class QueueCommands
             throw new FaktoryException("QUEUE requires a subcommand and at least one queue name");
         var names = words[1..].ToHashSet(StringComparer.Ordinal);
         if (words[0] == "LATENCY")
-            return await GetLatencyAsync(context, names).ConfigureAwait(false);
+            return await GetLatencyAsync(context, names);
         if (names.Contains("*"))
-            await QueueNames
-                .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
-                    names.Add(Encoding.ASCII.GetString(queue.Name))
-                )
-                .ConfigureAwait(false);
+            await QueueNames.ReadAllAsync(
+                context.FrontEnd.Requests.Services.Queues,
+                context.Caller,
+                (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))
+            );
         names.Remove("*");
         foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray())
-            await ChangeAsync(context, words[0], queue).ConfigureAwait(false);
+            await ChangeAsync(context, words[0], queue);
         return Reply.Ok;
     }
 
@@ -36,13 +36,11 @@ internal static class QueueCommands
         {
             // As in Faktory, QUEUE REMOVE does not affect leased and scheduled jobs. The other waiting jobs are cancelled instead
             // of deleted, so they can still be retried.
-            await MutateHandler
-                .ChangeAsync(
-                    context,
-                    BulkAction.Cancel,
-                    new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }
-                )
-                .ConfigureAwait(false);
+            await MutateHandler.ChangeAsync(
+                context,
+                BulkAction.Cancel,
+                new() { Queue = queue, States = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) }
+            );
             return;
         }
 
@@ -65,14 +63,12 @@ internal static class QueueCommands
         var latencies = new SortedDictionary<string, double>(StringComparer.Ordinal);
         foreach (string name in names.Where(static name => name != "*"))
             latencies[name] = 0;
-        await QueueNames
-            .ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
-            {
-                string name = Encoding.ASCII.GetString(queue.Name);
-                if (names.Contains("*") || names.Contains(name))
-                    latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;
-            })
-            .ConfigureAwait(false);
+        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
+        {
+            string name = Encoding.ASCII.GetString(queue.Name);
+            if (names.Contains("*") || names.Contains(name))
+                latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;
+        });
         return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(latencies));
     }
 }

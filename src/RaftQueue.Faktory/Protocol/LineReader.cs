@@ -16,7 +16,7 @@ internal sealed class LineReader(PipeReader input)
         long searched = 0;
         while (true)
         {
-            ReadResult read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
+            ReadResult read = await input.ReadAsync(cancellationToken);
             ReadOnlySequence<byte> buffer = read.Buffer;
             SequencePosition? end = buffer.Slice(searched).PositionOf((byte)'\n');
             ReadOnlySequence<byte> line = end is { } at ? buffer.Slice(0, at) : buffer;
@@ -51,7 +51,7 @@ internal sealed class LineReader(PipeReader input)
     {
         while (true)
         {
-            ReadResult read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
+            ReadResult read = await input.ReadAsync(cancellationToken);
             SequencePosition? end = read.Buffer.PositionOf((byte)'\n');
             input.AdvanceTo(end is { } at ? read.Buffer.GetPosition(1, at) : read.Buffer.End);
             if (end is not null)

@@ -23,13 +23,12 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
 
     public async Task RunAsync()
     {
-        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}"))
-            .ConfigureAwait(false);
-        string? error = await HandshakeAsync().ConfigureAwait(false);
-        await SendAsync(error is null ? Reply.Ok : Reply.Error(error)).ConfigureAwait(false);
+        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}"));
+        string? error = await HandshakeAsync();
+        await SendAsync(error is null ? Reply.Ok : Reply.Error(error));
         bool isOpen = error is null;
         while (isOpen)
-            isOpen = await ProcessNextAsync().ConfigureAwait(false);
+            isOpen = await ProcessNextAsync();
     }
 
     /// <summary>
@@ -43,7 +42,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         try
         {
             if (
-                await _lines.ReadAsync(ShortLineBytes, timeout.Token).ConfigureAwait(false) != LineState.Complete
+                await _lines.ReadAsync(ShortLineBytes, timeout.Token) != LineState.Complete
                 || !_lines.Line.AsSpan().StartsWith("HELLO "u8)
             )
                 return "the first line must be HELLO";
@@ -70,7 +69,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     /// <summary>Reads and executes one command. Returns false if the client disconnected or sent END.</summary>
     private async Task<bool> ProcessNextAsync()
     {
-        LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping).ConfigureAwait(false);
+        LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping);
         if (state == LineState.Ended)
             return false;
         client.Begin();
@@ -83,8 +82,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
                 0,
                 Math.Min(space < 0 ? _lines.Line.Length : space, MaxVerbCharacters)
             );
-            ReadOnlyMemory<byte> response = await ExecuteAsync(verb, isLong: state == LineState.TooLong).ConfigureAwait(false);
-            await SendAsync(response).ConfigureAwait(false);
+            ReadOnlyMemory<byte> response = await ExecuteAsync(verb, isLong: state == LineState.TooLong);
+            await SendAsync(response);
             return verb != "END";
         }
         finally
@@ -102,10 +101,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             bool mayBegin = command is null or { IsNewWork: false } || client.MayBeginWork();
             int maxBytes = command?.MaxBytes(frontEnd.Limits) ?? 0;
             using IDisposable? reservation =
-                isLong && command is not null
-                    ? await client.ReserveBufferAsync(maxBytes, isFinishing: !command.IsNewWork).ConfigureAwait(false)
-                    : null;
-            bool isRead = !isLong || await ReadLongAsync(reservation is null ? 0 : maxBytes).ConfigureAwait(false);
+                isLong && command is not null ? await client.ReserveBufferAsync(maxBytes, isFinishing: !command.IsNewWork) : null;
+            bool isRead = !isLong || await ReadLongAsync(reservation is null ? 0 : maxBytes);
             if (command is null)
                 throw new FaktoryException($"Unknown command {verb}");
             if (!mayBegin)
@@ -117,9 +114,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
                         : $"the line is too long; the limit is {maxBytes} bytes"
                 );
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
-            return await command
-                .RunAsync(new CommandContext(frontEnd, Caller.Anonymous, _worker, arguments, client.Closed))
-                .ConfigureAwait(false);
+            return await command.RunAsync(new CommandContext(frontEnd, Caller.Anonymous, _worker, arguments, client.Closed));
         }
         catch (FaktoryException exception)
         {
@@ -136,10 +131,9 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         timeout.CancelAfter(LineTimeout);
         try
         {
-            bool isComplete =
-                maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token).ConfigureAwait(false) == LineState.Complete;
+            bool isComplete = maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token) == LineState.Complete;
             if (!isComplete)
-                await _lines.SkipAsync(timeout.Token).ConfigureAwait(false);
+                await _lines.SkipAsync(timeout.Token);
             // Parsing a long line is slow, and must not block the other connections on this thread.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             return isComplete;
@@ -159,6 +153,6 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         if (sent.IsCompletedSuccessfully)
             sent.GetAwaiter().GetResult();
         else
-            await sent.AsTask().WaitAsync(LineTimeout).ConfigureAwait(false);
+            await sent.AsTask().WaitAsync(LineTimeout);
     }
 }

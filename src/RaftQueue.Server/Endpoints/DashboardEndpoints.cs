@@ -59,7 +59,7 @@ internal static class DashboardEndpoints
         http.Response.Headers.ContentSecurityPolicy = Policy;
         http.Response.Headers.XContentTypeOptions = "nosniff";
         http.Response.Headers["Referrer-Policy"] = "no-referrer";
-        await TypedResults.Bytes(content.Bytes, type, entityTag: content.Tag).ExecuteAsync(http).ConfigureAwait(false);
+        await TypedResults.Bytes(content.Bytes, type, entityTag: content.Tag).ExecuteAsync(http);
         return null;
     }
 

@@ -45,32 +45,25 @@ internal static class DeadReasonsEndpoint
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;
-        if (
-            context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency).ConfigureAwait(false)) is
-            { } undecided
-        )
+        if (context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency)) is { } undecided)
             return undecided;
-        DeadReasons? counted = await DeadReasons
-            .CountAsync(context.Caller, lists, jobQuery, text, context.Http.RequestAborted)
-            .ConfigureAwait(false);
+        DeadReasons? counted = await DeadReasons.CountAsync(context.Caller, lists, jobQuery, text, context.Http.RequestAborted);
         if (counted is null)
             return Outcomes.WithoutState;
-        return await context
-            .WriteAsync(
-                StatusCodes.Status200OK,
-                new
+        return await context.WriteAsync(
+            StatusCodes.Status200OK,
+            new
+            {
+                reasons = counted.Reasons.Select(static reason => new
                 {
-                    reasons = counted.Reasons.Select(static reason => new
-                    {
-                        error = reason.Error.Length > 0 ? reason.Error : null,
-                        reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
-                        count = reason.Count,
-                        lastAt = JsonReply.Time(reason.LastAtMs),
-                        lastJob = $"{reason.LastJob}",
-                    }),
-                    others = counted.Others > 0 ? counted.Others : (long?)null,
-                }
-            )
-            .ConfigureAwait(false);
+                    error = reason.Error.Length > 0 ? reason.Error : null,
+                    reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
+                    count = reason.Count,
+                    lastAt = JsonReply.Time(reason.LastAtMs),
+                    lastJob = $"{reason.LastJob}",
+                }),
+                others = counted.Others > 0 ? counted.Others : (long?)null,
+            }
+        );
     }
 }

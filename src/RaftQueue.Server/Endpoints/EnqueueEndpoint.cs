@@ -17,7 +17,7 @@ internal static class EnqueueEndpoint
 
     public static async Task<Problem?> EnqueueAsync(RequestContext context)
     {
-        if (await context.ReceiveBodyAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveBodyAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -61,9 +61,11 @@ internal static class EnqueueEndpoint
             reply.Finish();
             if (result.IsSingle && created)
                 context.Http.Response.Headers.Location = $"/v1/jobs/{id}";
-            await ReplySender
-                .SendAsync(context.Http.Response, created ? StatusCodes.Status201Created : StatusCodes.Status200OK, reply)
-                .ConfigureAwait(false);
+            await ReplySender.SendAsync(
+                context.Http.Response,
+                created ? StatusCodes.Status201Created : StatusCodes.Status200OK,
+                reply
+            );
             return null;
         }
         finally

@@ -40,12 +40,10 @@ internal static class EventEndpoint
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
         response.Headers["X-Accel-Buffering"] = "no"; // disables response buffering in proxies
-        await feed.StartAsync().ConfigureAwait(false);
-        await response
-            .BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{PositionMarker(feed)}"))
-            .ConfigureAwait(false);
+        await feed.StartAsync();
+        await response.BodyWriter.WriteAsync(Encoding.ASCII.GetBytes($": events follow\nretry: 1000\n{PositionMarker(feed)}"));
         if (!HttpMethods.IsHead(context.Http.Request.Method))
-            await SendAsync(context, feed).ConfigureAwait(false);
+            await SendAsync(context, feed);
         return null;
     }
 
@@ -63,7 +61,7 @@ internal static class EventEndpoint
         while (!cancellation.IsCancellationRequested)
         {
             events.Clear();
-            bool hasMore = await feed.ReadAsync(events).ConfigureAwait(false);
+            bool hasMore = await feed.ReadAsync(events);
             foreach ((JobEvent? jobEvent, string position) in events)
             {
                 if (jobEvent is { } known)
@@ -76,7 +74,7 @@ internal static class EventEndpoint
                 text.Write(Encoding.ASCII.GetBytes($":\n{PositionMarker(feed)}"));
             if (text.Length > 0)
             {
-                await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, cancellation.Token).ConfigureAwait(false);
+                await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, cancellation.Token);
                 text.Clear();
                 sentAt = now;
             }

@@ -47,26 +47,26 @@ internal static class JobEndpoints
             context.Http.RequestAborted,
             context.Server.Stopping
         );
-        ReadOutcome read = await context
-            .Services.Jobs.GetAsync(context.Caller, id, waitMs, consistency, waitMs > 0 ? cancellation.Token : default)
-            .ConfigureAwait(false);
+        ReadOutcome read = await context.Services.Jobs.GetAsync(
+            context.Caller,
+            id,
+            waitMs,
+            consistency,
+            waitMs > 0 ? cancellation.Token : default
+        );
         context.Http.RequestAborted.ThrowIfCancellationRequested();
         // If the node is stopping, respond with the job's current state.
         if (cancellation.IsCancellationRequested && !read.Decided)
-            read = await context
-                .Services.Jobs.GetAsync(context.Caller, id, 0, consistency, CancellationToken.None)
-                .ConfigureAwait(false);
+            read = await context.Services.Jobs.GetAsync(context.Caller, id, 0, consistency, CancellationToken.None);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, read, static (reply, found) =>
-            {
-                var body = new MessagePackReader(found.Result.Span);
-                return JobReplies.TryWriteJob(reply, found.Shard, ref body);
-            })
-            .ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, read, static (reply, found) =>
+        {
+            var body = new MessagePackReader(found.Result.Span);
+            return JobReplies.TryWriteJob(reply, found.Shard, ref body);
+        });
     }
 
     /// <summary>
@@ -82,18 +82,14 @@ internal static class JobEndpoints
             return error;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        ReadOutcome read = await context
-            .Services.Dependencies.ReadAsync(context.Caller, id, first, limit, consistency)
-            .ConfigureAwait(false);
+        ReadOutcome read = await context.Services.Dependencies.ReadAsync(context.Caller, id, first, limit, consistency);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
-                JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)
-            )
-            .ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
+            JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)
+        );
     }
 
     private static async Task<Problem?> CancelAsync(RequestContext context)

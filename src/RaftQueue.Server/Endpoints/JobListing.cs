@@ -28,17 +28,12 @@ internal static class JobListing
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;
-        if (
-            context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency).ConfigureAwait(false)) is
-            { } undecided
-        )
+        if (context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency)) is { } undecided)
             return undecided;
-        JobPage? page = await lists
-            .ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted)
-            .ConfigureAwait(false);
+        JobPage? page = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
         if (page is null)
             return Outcomes.WithoutState;
-        return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite).ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite);
     }
 
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)

@@ -18,7 +18,7 @@ internal static class LeaseEndpoints
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -38,7 +38,7 @@ internal static class LeaseEndpoints
             clientLeft
         );
         context.ReleaseScratch();
-        LeaseOutcome outcome = await sent.ConfigureAwait(false);
+        LeaseOutcome outcome = await sent;
         clientLeft.ThrowIfCancellationRequested();
 
         CommandOutcome leased = outcome.Leased;
@@ -49,9 +49,11 @@ internal static class LeaseEndpoints
         Problem? refused = Outcomes.Undecided(leased) ?? Outcomes.Refused(leased.Code);
         if (!outcome.IsGrant && RequestProblem(outcome.Finished, refused) is { } problem)
             return problem;
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs), TryWrite)
-            .ConfigureAwait(false);
+        return await context.WriteAsync(
+            StatusCodes.Status200OK,
+            new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs),
+            TryWrite
+        );
     }
 
     /// <summary>

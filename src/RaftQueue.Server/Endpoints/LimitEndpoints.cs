@@ -48,19 +48,17 @@ internal static class LimitEndpoints
     {
         if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
-        ReadOutcome[] reads = await context
-            .Services.Limits.ReadAsync(context.Caller, NameOf(context), consistency)
-            .ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Limits.ReadAsync(context.Caller, NameOf(context), consistency);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         if (!Array.Exists(reads, read => read.Found))
             return NotFound;
-        return await Listing.WriteAsync(context, LimitService.Combine(reads)[0]).ConfigureAwait(false);
+        return await Listing.WriteAsync(context, LimitService.Combine(reads)[0]);
     }
 
     private static async Task<Problem?> PutAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
         byte[] name = NameOf(context);
         if (!LimitName.IsValidSettingName(name))
@@ -69,20 +67,16 @@ internal static class LimitEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
         context.ReleaseScratch();
-        ShardOutcomes outcomes = await context
-            .Services.Limits.PutAsync(context.Caller, name, request.Limit)
-            .ConfigureAwait(false);
+        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, request.Limit);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;
         int status = new ResourceOutcome(outcomes.Overall).IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-        return await context
-            .WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
-            {
-                var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
-                return LimitReplies.TryWrite(reply, ref row);
-            })
-            .ConfigureAwait(false);
+        return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
+        {
+            var row = new MessagePackReader(LimitService.ViewAfterPut(outcomes));
+            return LimitReplies.TryWrite(reply, ref row);
+        });
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
@@ -92,7 +86,7 @@ internal static class LimitEndpoints
         byte[] name = NameOf(context);
         if (!LimitName.IsValidSettingName(name))
             return NotFound;
-        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, null).ConfigureAwait(false);
+        ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, null);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;

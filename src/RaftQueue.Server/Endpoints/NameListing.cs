@@ -37,29 +37,27 @@ internal sealed class NameListing(
         ReadConsistency consistency = query.Consistency();
         if (query.End() is { } error)
             return error;
-        ReadOutcome[] reads = await readRows(context, consistency, after, limit).ConfigureAwait(false);
+        ReadOutcome[] reads = await readRows(context, consistency, after, limit);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         (IReadOnlyList<NamedRows.Row> page, bool hasMore) = NamedRows.Merge(combine?.Invoke(reads) ?? reads, limit);
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
+        return await context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
+        {
+            reply.BeginObject();
+            reply.BeginArray(_member);
+            foreach (NamedRows.Row row in page)
             {
-                reply.BeginObject();
-                reply.BeginArray(_member);
-                foreach (NamedRows.Row row in page)
-                {
-                    var body = new MessagePackReader(row.Encoded.Span);
-                    if (!tryWriteRow(reply, row.Shard, ref body, nowMs))
-                        return false;
-                }
+                var body = new MessagePackReader(row.Encoded.Span);
+                if (!tryWriteRow(reply, row.Shard, ref body, nowMs))
+                    return false;
+            }
 
-                reply.EndArray();
-                if (hasMore)
-                    reply.Member("next"u8, Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)));
-                reply.EndObject();
-                return true;
-            })
-            .ConfigureAwait(false);
+            reply.EndArray();
+            if (hasMore)
+                reply.Member("next"u8, Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)));
+            reply.EndObject();
+            return true;
+        });
     }
 
     /// <summary>Responds with the single resource that a read returned.</summary>

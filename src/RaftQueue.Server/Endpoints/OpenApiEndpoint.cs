@@ -16,9 +16,7 @@ internal static class OpenApiEndpoint
         routes
             .MapGetAndHead("/openapi/v1.json", server.Handle(WorkLane.Status, static async context =>
                 {
-                    await ReplySender
-                        .SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value)
-                        .ConfigureAwait(false);
+                    await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value);
                     return null;
                 }))
             .AllowAnonymous();

@@ -36,7 +36,7 @@ internal static class OperationEndpoints
     {
         if (context.TryReadQueue(out byte[] queue) is { } nameError)
             return nameError;
-        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -45,7 +45,7 @@ internal static class OperationEndpoints
 
     private static async Task<Problem?> BeginBulkAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -57,13 +57,11 @@ internal static class OperationEndpoints
     private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)
     {
         context.ReleaseScratch();
-        ShardOutcomes begun = await sent.ConfigureAwait(false);
+        ShardOutcomes begun = await sent;
         context.MarkDecided(begun.Decided);
         if (Outcomes.Refused(begun) is { } refused)
             return refused;
-        return await context
-            .WriteAsync(StatusCodes.Status202Accepted, new { operation = $"{OperationService.NameOf(begun)}" })
-            .ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status202Accepted, new { operation = $"{OperationService.NameOf(begun)}" });
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -73,26 +71,22 @@ internal static class OperationEndpoints
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
         if (OperationName.Parse(text, context.Server.Shards) is not { } name)
             return NotFound;
-        ReadOutcome[] reads = await context
-            .Services.Operations.ReadAsync(context.Caller, name, consistency)
-            .ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Operations.ReadAsync(context.Caller, name, consistency);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         if (OperationService.Sum(reads) is not { } operation)
             return NotFound;
         string state = operation.Done ? "done" : "running";
-        return await context
-            .WriteAsync(
-                StatusCodes.Status200OK,
-                new
-                {
-                    state,
-                    matched = operation.Matched,
-                    changed = operation.Changed,
-                    skipped = operation.Skipped,
-                }
-            )
-            .ConfigureAwait(false);
+        return await context.WriteAsync(
+            StatusCodes.Status200OK,
+            new
+            {
+                state,
+                matched = operation.Matched,
+                changed = operation.Changed,
+                skipped = operation.Skipped,
+            }
+        );
     }
 
     private static Problem NotFound =>

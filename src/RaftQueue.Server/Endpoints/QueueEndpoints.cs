@@ -54,7 +54,7 @@ internal static class QueueEndpoints
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.QueueNotFound);
-        return await Listing.WriteAsync(context, read).ConfigureAwait(false);
+        return await Listing.WriteAsync(context, read);
     }
 
     private static async Task<Problem?> SetAsync(RequestContext context, bool replaceAll)

@@ -56,18 +56,18 @@ internal static class ScheduleEndpoints
         if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         byte[] name = NameOf(context);
-        ReadOutcome[] reads = await context.Services.Schedules.ReadAsync(context.Caller, name, consistency).ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Schedules.ReadAsync(context.Caller, name, consistency);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         int found = Array.FindIndex(reads, read => read.Found);
         if (found < 0)
             return NotFound;
-        return await Listing.WriteAsync(context, reads[found]).ConfigureAwait(false);
+        return await Listing.WriteAsync(context, reads[found]);
     }
 
     private static async Task<Problem?> PutAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
@@ -94,7 +94,7 @@ internal static class ScheduleEndpoints
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
             return NotFound;
-        ShardOutcomes outcomes = await context.Services.Schedules.DeleteAsync(context.Caller, name).ConfigureAwait(false);
+        ShardOutcomes outcomes = await context.Services.Schedules.DeleteAsync(context.Caller, name);
         context.MarkDecided(outcomes.Decided);
         if (Outcomes.Refused(outcomes) is { } refused)
             return refused;
@@ -109,7 +109,7 @@ internal static class ScheduleEndpoints
     )
         where TResult : ICommandResult
     {
-        if (await context.ReceiveNoFieldsAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;

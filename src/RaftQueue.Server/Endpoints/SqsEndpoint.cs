@@ -88,7 +88,7 @@ internal static class SqsEndpoint
             // classify the request as new work. The handler reads the body later and enforces the size limit.
             if (!(context.Http.Request.ContentLength <= Math.Min(ShortFormBytes, context.Server.Limits.BodyBytes)))
                 return WorkLane.NewWork;
-            await context.ReadBodyAsync().ConfigureAwait(false);
+            await context.ReadBodyAsync();
         }
 
         return SqsFrontEnd.IsFinishing(target, context.Scratch.Body.WrittenSpan) ? WorkLane.Finishing : WorkLane.NewWork;
@@ -97,7 +97,7 @@ internal static class SqsEndpoint
     private static async Task<Problem?> HandleAsync(RequestContext context, SqsFrontEnd frontEnd)
     {
         HttpRequest http = context.Http.Request;
-        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync().ConfigureAwait(false) is { } readError)
+        if (context.Scratch.Body.Length == 0 && await context.ReadBodyAsync() is { } readError)
             return readError;
         var request = new SqsRequest
         {
@@ -111,8 +111,7 @@ internal static class SqsEndpoint
             RequestId = context.Http.TraceIdentifier,
         };
         context.ReleaseScratch();
-        await WriteAsync(context.Http, await frontEnd.HandleAsync(request, context.Http.RequestAborted).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        await WriteAsync(context.Http, await frontEnd.HandleAsync(request, context.Http.RequestAborted));
         return null;
     }
 

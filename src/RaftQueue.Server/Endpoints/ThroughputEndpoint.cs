@@ -24,22 +24,20 @@ internal static class ThroughputEndpoint
             return unknown;
         long now = context.Server.Clock.WallUnixMs;
         long until = now - (now % JobCounts.StepMs);
-        ReadOutcome[] reads = await context.Services.Activity.ReadThroughputAsync(context.Caller, until).ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Services.Activity.ReadThroughputAsync(context.Caller, until);
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         JobCounts[] steps = Throughput.Sum(reads);
-        return await context
-            .WriteAsync(
-                StatusCodes.Status200OK,
-                new
-                {
-                    from = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
-                    stepMs = JobCounts.StepMs,
-                    enqueued = steps.Select(static step => step.Enqueued),
-                    succeeded = steps.Select(static step => step.Succeeded),
-                    failed = steps.Select(static step => step.Failed),
-                }
-            )
-            .ConfigureAwait(false);
+        return await context.WriteAsync(
+            StatusCodes.Status200OK,
+            new
+            {
+                from = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
+                stepMs = JobCounts.StepMs,
+                enqueued = steps.Select(static step => step.Enqueued),
+                succeeded = steps.Select(static step => step.Succeeded),
+                failed = steps.Select(static step => step.Failed),
+            }
+        );
     }
 }

@@ -22,7 +22,7 @@ internal static class TokenEndpoints
 
     private static async Task<Problem?> HandleAsync(RequestContext context, LeaseVerb verb)
     {
-        if (await context.ReceiveAsync(allowMessagePack: true).ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -32,18 +32,16 @@ internal static class TokenEndpoints
 
         Task<TokenResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
         context.ReleaseScratch();
-        TokenResults results = await submitted.ConfigureAwait(false);
+        TokenResults results = await submitted;
         context.MarkDecided(results.Decided);
         if (Outcomes.Refused(results) is { } refused)
             return refused;
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
-            {
-                reply.BeginObject();
-                TokenReplies.Write(reply, [done]);
-                reply.EndObject();
-                return true;
-            })
-            .ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
+        {
+            reply.BeginObject();
+            TokenReplies.Write(reply, [done]);
+            reply.EndObject();
+            return true;
+        });
     }
 }

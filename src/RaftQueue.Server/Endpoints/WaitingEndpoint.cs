@@ -22,14 +22,15 @@ internal static class WaitingEndpoint
         if (context.RefuseQuery() is { } unknown)
             return unknown;
         using var timeout = new CancellationTokenSource(PeerTimeout);
-        SortedDictionary<string, SortedSet<string>> workers = await context
-            .Services.Activity.ReadWaitingWorkersAsync(context.Caller, timeout.Token)
-            .ConfigureAwait(false);
+        SortedDictionary<string, SortedSet<string>> workers = await context.Services.Activity.ReadWaitingWorkersAsync(
+            context.Caller,
+            timeout.Token
+        );
         var rows = workers.Select(static worker => new
         {
             worker = worker.Key.Length > 0 ? worker.Key : null,
             queues = worker.Value,
         });
-        return await context.WriteAsync(StatusCodes.Status200OK, new { workers = rows }).ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, new { workers = rows });
     }
 }

@@ -48,7 +48,7 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         context.Features.Set(connection);
         try
         {
-            await next(context).ConfigureAwait(false);
+            await next(context);
         }
         finally
         {

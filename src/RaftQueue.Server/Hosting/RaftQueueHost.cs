@@ -104,7 +104,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             var server = new ServerContext(node, options, clock, logger, connections);
             WebHosting.MapRoutes(app, server);
             faktory.Open(server);
-            await ListenAsync(app, options).ConfigureAwait(false);
+            await ListenAsync(app, options);
             var host = new RaftQueueHost(app, server, faktory, ended);
             ServerLog.Listening(logger, host.Address.ToString());
             if (host.FaktoryAddress is { } address)
@@ -118,8 +118,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
         catch
         {
             if (node is not null)
-                await node.StopAsync(TimeSpan.Zero).ConfigureAwait(false);
-            await app.DisposeAsync().ConfigureAwait(false);
+                await node.StopAsync(TimeSpan.Zero);
+            await app.DisposeAsync();
             throw;
         }
     }
@@ -128,7 +128,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
     {
         try
         {
-            await app.StartAsync().ConfigureAwait(false);
+            await app.StartAsync();
         }
         catch (SocketException exception)
         {
@@ -149,7 +149,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             return _stopped ??= StopOnceAsync(reason);
     }
 
-    public async ValueTask DisposeAsync() => await StopAsync("disposed").ConfigureAwait(false);
+    public async ValueTask DisposeAsync() => await StopAsync("disposed");
 
     private static void Announce(ServerOptions options, ILogger logger)
     {
@@ -178,7 +178,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
 
     private async Task WatchAsync()
     {
-        Exception? failure = await Node.Completion.ConfigureAwait(false);
+        Exception? failure = await Node.Completion;
         if (failure is not null)
             ServerLog.NodeFailed(_server.Logger, failure, failure.Message);
         _ended.TrySetResult(failure);
@@ -190,11 +190,11 @@ public sealed class RaftQueueHost : IAsyncDisposable
     /// </summary>
     private async Task WatchRemovalAsync()
     {
-        await Node.RemovalBegan.ConfigureAwait(false);
+        await Node.RemovalBegan;
         _server.BeginRemoval();
         Node.EndWaits();
-        await Node.Removed.ConfigureAwait(false);
-        await Task.Delay(RemovalGracePeriod).ConfigureAwait(false);
+        await Node.Removed;
+        await Task.Delay(RemovalGracePeriod);
         _ended.TrySetResult(null);
     }
 
@@ -235,10 +235,10 @@ public sealed class RaftQueueHost : IAsyncDisposable
         // Stop the HTTP server and the node concurrently, so that requests that arrived before the stop still complete while
         // leadership is transferred.
         Task http = _app.StopAsync();
-        await Node.StopAsync(TimeSpan.FromMilliseconds(_server.Options.DrainMs)).ConfigureAwait(false);
-        await http.ConfigureAwait(false);
+        await Node.StopAsync(TimeSpan.FromMilliseconds(_server.Options.DrainMs));
+        await http;
         ServerLog.Stopped(_server.Logger);
-        await _app.DisposeAsync().ConfigureAwait(false);
+        await _app.DisposeAsync();
         _faktory.Dispose();
         _server.Dispose();
     }

@@ -31,43 +31,41 @@ public static class RaftQueueServer
         {
             IConfiguration configuration = ConfigurationSources.Build(args);
             ServerOptions options = SettingsReader.Read(configuration);
-            RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration).ConfigureAwait(false);
-            return await RunAsync(host, stopRequest.Reason).ConfigureAwait(false);
+            RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
+            return await RunAsync(host, stopRequest.Reason);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)
         {
-            return await ExitAsync(UsageError, exception.Message).ConfigureAwait(false);
+            return await ExitAsync(UsageError, exception.Message);
         }
         catch (IOException exception)
         {
-            return await ExitAsync(Failed, exception.Message).ConfigureAwait(false);
+            return await ExitAsync(Failed, exception.Message);
         }
     }
 
     private static async Task<int> RunAsync(RaftQueueHost host, Task<string> stopRequest)
     {
-        await Task.WhenAny(stopRequest, host.Ended).ConfigureAwait(false);
-        if (!stopRequest.IsCompleted && await host.Ended.ConfigureAwait(false) is { } reason)
+        await Task.WhenAny(stopRequest, host.Ended);
+        if (!stopRequest.IsCompleted && await host.Ended is { } reason)
         {
             if (reason is NodeStartException)
-                return await ExitAsync(UsageError, reason.Message).ConfigureAwait(false);
+                return await ExitAsync(UsageError, reason.Message);
             // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
             return await ExitAsync(
-                    NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed,
-                    $"the node failed and is stopping: {reason.Message}"
-                )
-                .ConfigureAwait(false);
+                NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed,
+                $"the node failed and is stopping: {reason.Message}"
+            );
         }
 
-        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest.ConfigureAwait(false) : RemovedReason)
-            .ConfigureAwait(false);
+        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest : RemovedReason);
         return Done;
     }
 
     /// <summary>Prints the reason for exiting as one line and returns the exit code.</summary>
     private static async Task<int> ExitAsync(int exitCode, string reason)
     {
-        await Console.Error.WriteLineAsync($"raftqueue: {reason.ReplaceLineEndings(" ")}").ConfigureAwait(false);
+        await Console.Error.WriteLineAsync($"raftqueue: {reason.ReplaceLineEndings(" ")}");
         return exitCode;
     }
 }

@@ -35,7 +35,7 @@ internal sealed class FaktoryListener : IDisposable
     {
         try
         {
-            await _frontEnd!.ServeAsync(new Client(_server!, connection)).ConfigureAwait(false);
+            await _frontEnd!.ServeAsync(new Client(_server!, connection));
         }
         catch (Exception exception)
         {

@@ -22,8 +22,8 @@ internal static class ReplySender
             response.Headers.CacheControl = "no-store";
         // Write in slices to bound memory use, because Kestrel copies each write into its own buffers in full.
         for (; body.Length > SliceBytes; body = body[SliceBytes..])
-            await response.BodyWriter.WriteAsync(body[..SliceBytes]).ConfigureAwait(false);
-        await response.BodyWriter.WriteAsync(body).ConfigureAwait(false);
+            await response.BodyWriter.WriteAsync(body[..SliceBytes]);
+        await response.BodyWriter.WriteAsync(body);
     }
 
     public static Task SendProblemAsync(HttpResponse response, Problem problem)

@@ -84,7 +84,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         PipeReader reader = http.Request.BodyReader;
         while (true)
         {
-            ReadResult result = await reader.ReadAsync().ConfigureAwait(false);
+            ReadResult result = await reader.ReadAsync();
             ReadOnlySequence<byte> bytes = result.Buffer;
             bool fits = body.Length + bytes.Length <= maxBytes;
             if (fits)
@@ -106,8 +106,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     {
         if (!HasBody(http))
             return RefuseQuery();
-        return await ReceiveAsync().ConfigureAwait(false)
-            ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
+        return await ReceiveAsync() ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
     }
 
     /// <summary>Parses the received body. Returns null if it is valid.</summary>
@@ -214,7 +213,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
             reply.Start(ReplyFormat);
             Invariant.That(write(reply, argument), "a state machine result can be decoded");
             reply.Finish();
-            await ReplySender.SendAsync(http.Response, status, reply).ConfigureAwait(false);
+            await ReplySender.SendAsync(http.Response, status, reply);
             return null;
         }
         finally
@@ -229,7 +228,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <returns>Null, which is what a handler returns after it has responded.</returns>
     public async Task<Problem?> WriteAsync(int status, object reply)
     {
-        await ReplySender.SendAsync(http.Response, status, MediaTypes.Json, JsonReply.Write(reply)).ConfigureAwait(false);
+        await ReplySender.SendAsync(http.Response, status, MediaTypes.Json, JsonReply.Write(reply));
         return null;
     }
 

@@ -78,16 +78,15 @@ internal static class RequestHandler
                     if (!AllowsAnonymous(http))
                         connection = http.Features.Get<OpenConnection>();
                     connection?.Begin();
-                    problem = await AdmitAsync(context, await laneOf(context).ConfigureAwait(false), connection, handler)
-                        .ConfigureAwait(false);
+                    problem = await AdmitAsync(context, await laneOf(context), connection, handler);
                 }
 
                 if (problem is not null)
-                    await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
+                    await protocol.RefuseAsync(http, problem);
             }
             catch (Exception exception)
             {
-                await HandleExceptionAsync(http, server, protocol, exception).ConfigureAwait(false);
+                await HandleExceptionAsync(http, server, protocol, exception);
             }
             finally
             {
@@ -102,7 +101,7 @@ internal static class RequestHandler
         {
             RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
             {
-                await next(context.Http).ConfigureAwait(false);
+                await next(context.Http);
                 return Unknown(context.Http);
             });
             return http => http.GetEndpoint() is RouteEndpoint ? next(http) : unknown(http);
@@ -155,8 +154,8 @@ internal static class RequestHandler
             return ConnectionLimitReached;
         }
 
-        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Http, lane).ConfigureAwait(false);
-        return permit is null ? BodyLimitReached : await handler(context).ConfigureAwait(false);
+        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Http, lane);
+        return permit is null ? BodyLimitReached : await handler(context);
     }
 
     private static bool AllowsAnonymous(HttpContext http) =>
@@ -214,7 +213,7 @@ internal static class RequestHandler
         if (http.Response.HasStarted)
             http.Abort();
         else
-            await protocol.RefuseAsync(http, problem).ConfigureAwait(false);
+            await protocol.RefuseAsync(http, problem);
     }
 
     /// <summary>Converts an error that the HTTP server detected while reading the body.</summary>

@@ -92,9 +92,7 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
         timeout.CancelAfter(lane == WorkLane.Finishing ? 5 * waitMs : waitMs);
         try
         {
-            return await (lane == WorkLane.Finishing ? _finishing : _newWork)
-                .AcquireAsync(permits, timeout.Token)
-                .ConfigureAwait(false);
+            return await (lane == WorkLane.Finishing ? _finishing : _newWork).AcquireAsync(permits, timeout.Token);
         }
         catch (OperationCanceledException) when (!requestAborted.IsCancellationRequested)
         {

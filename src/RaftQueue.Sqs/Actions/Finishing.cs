@@ -20,16 +20,14 @@ internal static class Finishing
     {
         context.Queue();
         string handle = context.Fields.Required("ReceiptHandle");
-        return await DeleteAsync(context, [handle]).ConfigureAwait(false) is [{ } error]
-            ? throw new SqsException(error)
-            : SqsAction.WriteNothing;
+        return await DeleteAsync(context, [handle]) is [{ } error] ? throw new SqsException(error) : SqsAction.WriteNothing;
     }
 
     public static async Task<Action<ReplyWriter>> ChangeVisibilityAsync(ActionContext context)
     {
         context.Queue();
         Visibility change = Visibility.Read(context.Fields, context.Limits);
-        return await ChangeVisibilityAsync(context, [change]).ConfigureAwait(false) is [{ } error]
+        return await ChangeVisibilityAsync(context, [change]) is [{ } error]
             ? throw new SqsException(error)
             : SqsAction.WriteNothing;
     }
@@ -55,7 +53,7 @@ internal static class Finishing
         context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, action);
         IReadOnlyList<(BatchEntry Entry, T Value)> valid = BatchEntry.ReadEach(entries, read);
-        IReadOnlyList<SqsError?> errors = await finish(context, [.. valid.Select(static one => one.Value)]).ConfigureAwait(false);
+        IReadOnlyList<SqsError?> errors = await finish(context, [.. valid.Select(static one => one.Value)]);
         for (int i = 0; i < valid.Count; i++)
             valid[i].Entry.Error = errors[i];
         return BatchEntry.Respond(action, entries);
@@ -67,13 +65,11 @@ internal static class Finishing
     /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
-        IReadOnlyList<TokenResult> results = await context
-            .Cluster.Requests.FinishAsync(
-                context.Caller,
-                () => BatchOf(context, LeaseVerb.Ack, handles, static _ => default),
-                context.CallerGone
-            )
-            .ConfigureAwait(false);
+        IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+            context.Caller,
+            () => BatchOf(context, LeaseVerb.Ack, handles, static _ => default),
+            context.CallerGone
+        );
         bool isFifo = QueueState.IsFifoName(context.Queue());
         var errors = new SqsError?[handles.Count];
         for (int i = 0; i < errors.Length; i++)
@@ -84,7 +80,7 @@ internal static class Finishing
             if (!isLate)
                 errors[i] = ErrorOf(results[i]);
             else if (isFifo)
-                await CancelAsync(context, lease.Job).ConfigureAwait(false);
+                await CancelAsync(context, lease.Job);
         }
 
         return errors;
@@ -129,14 +125,11 @@ internal static class Finishing
         )
         {
             int[] indexes = [.. verb];
-            IReadOnlyList<TokenResult> results = await context
-                .Cluster.Requests.FinishAsync(
-                    context.Caller,
-                    () =>
-                        BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
-                    context.CallerGone
-                )
-                .ConfigureAwait(false);
+            IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+                context.Caller,
+                () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
+                context.CallerGone
+            );
             for (int i = 0; i < indexes.Length; i++)
                 errors[indexes[i]] = ErrorOf(results[i]);
         }

@@ -22,9 +22,12 @@ internal static class QueueActions
     {
         byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
         var patch = new SettingsPatch();
-        QueueState before = await context
-            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
-            .ConfigureAwait(false);
+        QueueState before = await context.Cluster.ReadQueueAsync(
+            context.Caller,
+            queue,
+            ReadConsistency.Linearizable,
+            context.CallerGone
+        );
         // Store at least one setting (the default lease time), because a queue without settings is removed automatically when its
         // last message is gone.
         if (before.Settings.Defaults.LeaseMs is null)
@@ -32,13 +35,13 @@ internal static class QueueActions
         if (before.StoredAttribute(QueueAttributes.Created) is null)
             Stamp(context, patch, QueueAttributes.Created);
         QueueTags.Add(context.Fields.Pairs("tags", "Tag"), patch);
-        await SetAttributesAsync(context, queue, patch).ConfigureAwait(false);
+        await SetAttributesAsync(context, queue, patch);
         return AddressOf(context, queue);
     }
 
     public static async Task<Action<ReplyWriter>> SetAttributesAsync(ActionContext context)
     {
-        await SetAttributesAsync(context, context.Queue(), new SettingsPatch()).ConfigureAwait(false);
+        await SetAttributesAsync(context, context.Queue(), new SettingsPatch());
         return SqsAction.WriteNothing;
     }
 
@@ -85,9 +88,7 @@ internal static class QueueActions
     {
         byte[] queue = context.Queue();
         IReadOnlyList<string> requested = context.Fields.Texts("AttributeNames", "AttributeName");
-        QueueState state = await context
-            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
-            .ConfigureAwait(false);
+        QueueState state = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
         IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, requested, context.Limits);
         return reply => reply.Pairs("Attributes", "Attribute", attributes);
     }
@@ -105,10 +106,10 @@ internal static class QueueActions
     {
         IReadOnlyList<KeyValuePair<string, string>> attributes = context.Fields.Pairs("Attributes", "Attribute");
         QueueAttributes.Set(attributes, queue, context.Limits, patch);
-        await ChangeAsync(context, queue, patch).ConfigureAwait(false);
+        await ChangeAsync(context, queue, patch);
         string? redrive = attributes.LastOrDefault(static one => one.Key == "RedrivePolicy").Value;
         if (!string.IsNullOrEmpty(redrive))
-            await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue).ConfigureAwait(false);
+            await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue);
     }
 
     /// <summary>
@@ -118,9 +119,12 @@ internal static class QueueActions
     /// </summary>
     private static async Task ConfigureDeadLetterQueueAsync(ActionContext context, byte[] queue)
     {
-        QueueState state = await context
-            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
-            .ConfigureAwait(false);
+        QueueState state = await context.Cluster.ReadQueueAsync(
+            context.Caller,
+            queue,
+            ReadConsistency.Linearizable,
+            context.CallerGone
+        );
         var patch = new SettingsPatch();
         if (state.Settings.Defaults.MaxAttempts is null)
             patch.SetDefault("maxAttempts", NewMessage.UnlimitedAttempts);
@@ -134,7 +138,7 @@ internal static class QueueActions
                     ["jitterPpm"] = 0L,
                 }
             );
-        await ChangeAsync(context, queue, patch).ConfigureAwait(false);
+        await ChangeAsync(context, queue, patch);
     }
 
     private static void ThrowUnlessCleared(ICommandResult result)

@@ -22,7 +22,7 @@ internal static class QueueListing
         var names = new List<string>();
         for (bool hasMore = true; hasMore && names.Count <= maxResults; )
         {
-            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after).ConfigureAwait(false);
+            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after);
             names.AddRange(rows.Select(static row => row.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal)));
             if (rows.Count > 0)
                 after = rows[^1].Name;
@@ -47,7 +47,7 @@ internal static class QueueListing
         string after = "";
         for (bool hasMore = true; hasMore; )
         {
-            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after).ConfigureAwait(false);
+            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after);
             sources.AddRange(
                 rows.Where(row =>
                         QueueState.Read([], row.Encoded.Span).Settings.DeadLetterQueue.AsSpan().SequenceEqual(deadLetterQueue)
@@ -63,9 +63,12 @@ internal static class QueueListing
 
     private static async Task<(IReadOnlyList<NamedRows.Row> Rows, bool HasMore)> ReadAsync(ActionContext context, string after)
     {
-        ReadOutcome[] reads = await context
-            .Cluster.Services.Queues.ListAsync(context.Caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows)
-            .ConfigureAwait(false);
+        ReadOutcome[] reads = await context.Cluster.Services.Queues.ListAsync(
+            context.Caller,
+            ReadConsistency.Stale,
+            Encoding.UTF8.GetBytes(after),
+            PageRows
+        );
         if (Array.Exists(reads, static read => !read.Decided))
             throw new SqsException(SqsError.Unavailable("This node has no state yet."));
         return NamedRows.Merge(reads, PageRows);

@@ -32,11 +32,10 @@ internal static class Receiving
         if (systemAttributes.Count + attributes.Count > MaxNames)
             throw new SqsException(SqsError.Invalid($"The request names more than {MaxNames} attributes."));
         IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(
-                context,
-                Order,
-                waitMs ?? await DefaultWaitMsAsync(context, queue).ConfigureAwait(false)
-            )
-            .ConfigureAwait(false);
+            context,
+            Order,
+            waitMs ?? await DefaultWaitMsAsync(context, queue)
+        );
         return reply =>
             reply.Items("Messages", "Message", messages, (writer, message) =>
                 message.Write(writer, systemAttributes, attributes)
@@ -61,9 +60,7 @@ internal static class Receiving
         long waitMs
     )
     {
-        LeaseOutcome outcome = await context
-            .Cluster.Requests.LeaseAsync(context.Caller, order, waitMs, context.CallerGone)
-            .ConfigureAwait(false);
+        LeaseOutcome outcome = await context.Cluster.Requests.LeaseAsync(context.Caller, order, waitMs, context.CallerGone);
         context.CallerGone.ThrowIfCancellationRequested();
         if (outcome.IsGrant)
             return Read(outcome);
@@ -82,9 +79,7 @@ internal static class Receiving
 
     private static async Task<long> DefaultWaitMsAsync(ActionContext context, byte[] queue)
     {
-        QueueState state = await context
-            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
-            .ConfigureAwait(false);
+        QueueState state = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
         bool isSet = long.TryParse(
             state.StoredAttribute(QueueAttributes.ReceiveWait),
             NumberStyles.None,

@@ -12,7 +12,7 @@ internal static class Redriving
 {
     public static async Task<Action<ReplyWriter>> ListSourcesAsync(ActionContext context)
     {
-        IReadOnlyList<string> sources = await QueueListing.SourcesOfAsync(context, context.Queue()).ConfigureAwait(false);
+        IReadOnlyList<string> sources = await QueueListing.SourcesOfAsync(context, context.Queue());
         return reply =>
             reply.Texts("queueUrls", "QueueUrl", sources.Select(name => QueueAddress.Of(context.Request.BaseAddress, name)));
     }
@@ -26,8 +26,7 @@ internal static class Redriving
         byte[] from = QueueAddress.ParseArn(context.Fields.Required("SourceArn"));
         byte[] to =
             context.Fields.Text("DestinationArn") is { Length: > 0 } destination ? QueueAddress.ParseArn(destination)
-            : await QueueListing.SourcesOfAsync(context, from).ConfigureAwait(false) is [var source]
-                ? Encoding.ASCII.GetBytes(source)
+            : await QueueListing.SourcesOfAsync(context, from) is [var source] ? Encoding.ASCII.GetBytes(source)
             : throw new SqsException(
                 SqsError.Invalid(
                     "DestinationArn is required, because SourceArn is not the dead-letter queue of exactly one queue."

@@ -15,9 +15,9 @@ internal static class Sending
     public static async Task<Action<ReplyWriter>> SendAsync(ActionContext context)
     {
         byte[] queue = context.Queue();
-        QueueState state = await FindQueueAsync(context, queue).ConfigureAwait(false);
+        QueueState state = await FindQueueAsync(context, queue);
         var message = NewMessage.Read(context.Fields, context.Limits.MessageBytes, state);
-        JobId id = (await EnqueueAsync(context, queue, [message]).ConfigureAwait(false))[0];
+        JobId id = (await EnqueueAsync(context, queue, [message]))[0];
         return reply => WriteSent(reply, state, message, id);
     }
 
@@ -26,14 +26,11 @@ internal static class Sending
         const string Action = "SendMessageBatch";
         byte[] queue = context.Queue();
         IReadOnlyList<BatchEntry> entries = BatchEntry.Read(context, Action);
-        QueueState state = await FindQueueAsync(context, queue).ConfigureAwait(false);
+        QueueState state = await FindQueueAsync(context, queue);
         IReadOnlyList<(BatchEntry Entry, NewMessage Message)> valid = BatchEntry.ReadEach(entries, fields =>
             NewMessage.Read(fields, context.Limits.MessageBytes, state)
         );
-        JobId[] ids =
-            valid.Count == 0
-                ? []
-                : await EnqueueAsync(context, queue, [.. valid.Select(static one => one.Message)]).ConfigureAwait(false);
+        JobId[] ids = valid.Count == 0 ? [] : await EnqueueAsync(context, queue, [.. valid.Select(static one => one.Message)]);
         var sent = new Dictionary<BatchEntry, (NewMessage Message, JobId Id)>();
         for (int i = 0; i < ids.Length; i++)
             sent.Add(valid[i].Entry, (valid[i].Message, ids[i]));
@@ -48,14 +45,10 @@ internal static class Sending
     /// </summary>
     private static async Task<QueueState> FindQueueAsync(ActionContext context, byte[] queue)
     {
-        QueueState known = await context
-            .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
-            .ConfigureAwait(false);
+        QueueState known = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
         return known.Exists
             ? known
-            : await context
-                .Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone)
-                .ConfigureAwait(false);
+            : await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Linearizable, context.CallerGone);
     }
 
     private static void WriteSent(ReplyWriter reply, QueueState queue, NewMessage message, JobId id)

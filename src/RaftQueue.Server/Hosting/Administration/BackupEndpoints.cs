@@ -37,13 +37,13 @@ internal static class BackupEndpoints
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)
     {
-        Problem? error = await context.ReceiveNoFieldsAsync().ConfigureAwait(false) ?? context.TryReadKey(out _);
+        Problem? error = await context.ReceiveNoFieldsAsync() ?? context.TryReadKey(out _);
         if (error is not null)
             return error;
         context.ReleaseScratch();
-        if (await TakeCheckpointsAsync(context).ConfigureAwait(false) is { } problem)
+        if (await TakeCheckpointsAsync(context) is { } problem)
             return problem;
-        return await context.WriteAsync(StatusCodes.Status200OK, new { }).ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, new { });
     }
 
     private static async Task<Problem?> BackUpAsync(RequestContext context)
@@ -70,17 +70,15 @@ internal static class BackupEndpoints
         );
         try
         {
-            NotAppliedReason failure = await context
-                .Server.Node.WriteBackupAsync(
-                    response.Body,
-                    positions =>
-                    {
-                        context.SetIndexes(positions);
-                        SetHeaders();
-                    },
-                    cancellation.Token
-                )
-                .ConfigureAwait(false);
+            NotAppliedReason failure = await context.Server.Node.WriteBackupAsync(
+                response.Body,
+                positions =>
+                {
+                    context.SetIndexes(positions);
+                    SetHeaders();
+                },
+                cancellation.Token
+            );
             return failure switch
             {
                 NotAppliedReason.None => null,
@@ -112,7 +110,7 @@ internal static class BackupEndpoints
             for (int i = 0; i < positions.Length; i++)
             {
                 var shard = new ShardId((ushort)i);
-                CommandOutcome requested = await context.Server.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                CommandOutcome requested = await context.Server.Node.RequestCheckpointAsync(shard);
                 if (Outcomes.Undecided(requested) is { } problem)
                     return problem;
                 positions[i] = (shard, requested.Index);
@@ -121,11 +119,11 @@ internal static class BackupEndpoints
             foreach ((ShardId shard, LogIndex index) in positions)
             {
                 Task<bool> IsWrittenAsync() => context.Server.Node.IsCheckpointedAsync(shard, index).WaitAsync(timeout.Token);
-                for (long waited = PollMs; !await IsWrittenAsync().ConfigureAwait(false); waited += PollMs)
+                for (long waited = PollMs; !await IsWrittenAsync(); waited += PollMs)
                 {
-                    await Task.Delay(TimeSpan.FromMilliseconds(PollMs), timeout.Token).ConfigureAwait(false);
+                    await Task.Delay(TimeSpan.FromMilliseconds(PollMs), timeout.Token);
                     if (waited % RetryMs == 0)
-                        await context.Server.Node.RequestCheckpointAsync(shard).ConfigureAwait(false);
+                        await context.Server.Node.RequestCheckpointAsync(shard);
                 }
             }
         }

@@ -25,7 +25,7 @@ internal static class ClusterChangeEndpoints
 
     private static async Task<Problem?> LeadAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
         var request = new LeaderRequest(context.Scratch, context.Server.Shards);
         if (context.Parse(request) is { } invalid)
@@ -33,34 +33,32 @@ internal static class ClusterChangeEndpoints
         context.ReleaseScratch();
         IReadOnlyList<ShardId> shards = request.Shard is { } one ? [one] : context.Server.Node.Shards;
         var change = new ClusterChange(ClusterChangeKind.Lead, request.To);
-        if (await ChangeAsync(context, shards, change).ConfigureAwait(false) is { } refused)
+        if (await ChangeAsync(context, shards, change) is { } refused)
             return refused;
         var led = new { shards = shards.Select(shard => new { id = shard.Value, leader = request.To.Value }) };
-        return await context.WriteAsync(StatusCodes.Status200OK, led).ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status200OK, led);
     }
 
     private static async Task<Problem?> AddAsync(RequestContext context)
     {
-        if (await context.ReceiveAsync().ConfigureAwait(false) is { } receiveError)
+        if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
         var request = new MemberRequest(context.Scratch);
         if (context.Parse(request) is { } invalid)
             return invalid;
         context.ReleaseScratch();
         var change = new ClusterChange(ClusterChangeKind.Add, request.Id) { Peer = request.Peer, Http = request.Http };
-        if (await ChangeAsync(context, context.Server.Node.Shards, change).ConfigureAwait(false) is { } refused)
+        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
             return refused;
-        return await context
-            .WriteAsync(
-                StatusCodes.Status202Accepted,
-                new
-                {
-                    id = request.Id.Value,
-                    peer = request.Peer,
-                    http = request.Http,
-                }
-            )
-            .ConfigureAwait(false);
+        return await context.WriteAsync(
+            StatusCodes.Status202Accepted,
+            new
+            {
+                id = request.Id.Value,
+                peer = request.Peer,
+                http = request.Http,
+            }
+        );
     }
 
     private static async Task<Problem?> RemoveAsync(RequestContext context)
@@ -71,16 +69,17 @@ internal static class ClusterChangeEndpoints
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1)
             return NotAMember(context, text);
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
-        if (await ChangeAsync(context, context.Server.Node.Shards, change).ConfigureAwait(false) is { } refused)
+        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
             return refused;
-        return await context.WriteAsync(StatusCodes.Status202Accepted, new { id }).ConfigureAwait(false);
+        return await context.WriteAsync(StatusCodes.Status202Accepted, new { id });
     }
 
     /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>
     private static async Task<Problem?> ChangeAsync(RequestContext context, IReadOnlyList<ShardId> shards, ClusterChange change)
     {
-        ClusterChangeResult[] results = await Task.WhenAll(shards.Select(shard => context.Server.Node.ChangeAsync(shard, change)))
-            .ConfigureAwait(false);
+        ClusterChangeResult[] results = await Task.WhenAll(
+            shards.Select(shard => context.Server.Node.ChangeAsync(shard, change))
+        );
         // Ignore shards in which the node is no longer a member, because an earlier removal may have succeeded in only some
         // shards.
         bool completesEarlierRemoval = change.Kind == ClusterChangeKind.Remove && results.Contains(ClusterChangeResult.Done);

@@ -34,16 +34,17 @@ internal static class ClusterEndpoints
         {
             hashes[shard.Id.Value] =
                 hashAt is not { } index ? (shard.HashIndex, shard.StateHash)
-                : await context.Server.Node.StateHashAtAsync(shard.Id, new LogIndex(index)).ConfigureAwait(false) is { } hash
+                : await context.Server.Node.StateHashAtAsync(shard.Id, new LogIndex(index)) is { } hash
                     ? (new LogIndex(index), hash)
                 : null;
         }
 
         ServerOptions options = context.Server.Options;
         string durability = options.QuorumMemory ? "quorum-memory" : "quorum-fsync";
-        return await context
-            .WriteAsync(StatusCodes.Status200OK, Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt))
-            .ConfigureAwait(false);
+        return await context.WriteAsync(
+            StatusCodes.Status200OK,
+            Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt)
+        );
     }
 
     internal static object Describe(

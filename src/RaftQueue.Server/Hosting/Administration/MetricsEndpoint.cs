@@ -22,7 +22,7 @@ internal static class MetricsEndpoint
         app.MapGetAndHead("/metrics", server.Handle(WorkLane.Status, async context =>
             {
                 context.Http.Response.Headers.CacheControl = "no-store";
-                await scrape(context.Http).ConfigureAwait(false);
+                await scrape(context.Http);
                 return null;
             }));
     }

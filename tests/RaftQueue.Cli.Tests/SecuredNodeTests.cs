@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using RaftQueue.Client;
@@ -83,6 +84,40 @@ public sealed class SecuredNodeTests(SecuredNode node) : IClassFixture<SecuredNo
             anonymous.EnqueueAsync("net", new NewJob())
         );
         Assert.Equal(("unauthorized", 401, false), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [SupportedOSPlatform("linux")]
+    public async Task ABackupReplacesALeftoverPartFileWithoutWritingIntoIt(bool isLink)
+    {
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        using var scratch = new Scratch();
+        string file = scratch.Path("monday.rq");
+        string planted = isLink ? scratch.Path("target") : file + ".part";
+        await File.WriteAllTextAsync(planted, "unchanged");
+        File.SetUnixFileMode(planted, OwnerOnly | UnixFileMode.OtherRead);
+        if (isLink)
+            File.CreateSymbolicLink(file + ".part", planted);
+
+        (await node.CommandAsync(SecuredNode.Token, "backup", file)).Ok();
+        Assert.Equal((OwnerOnly, null), (File.GetUnixFileMode(file), new FileInfo(file).LinkTarget));
+        Assert.False(File.Exists(file + ".part"));
+        if (isLink)
+            Assert.Equal("unchanged", await File.ReadAllTextAsync(planted));
+    }
+
+    [Fact]
+    public async Task ABackupDoesNotDisturbARunningBackupToTheSameFile()
+    {
+        using var scratch = new Scratch();
+        string part = scratch.Path("monday.rq.part");
+        await using var running = new FileStream(part, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite);
+        Run.Result result = await node.CommandAsync(SecuredNode.Token, "backup", scratch.Path("monday.rq"));
+        Assert.Equal(1, result.Code);
+        Assert.Contains("another backup", Assert.Single(result.ErrorLines), StringComparison.Ordinal);
+        Assert.Equal([part], Directory.GetFiles(scratch.Directory));
     }
 
     [Fact]

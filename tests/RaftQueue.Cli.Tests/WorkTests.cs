@@ -180,33 +180,28 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     }
 
     /// <summary>
-    /// The command that a worker runs must not see the cluster's access token, because the token grants full access and the
-    /// command is not trusted.
+    /// The command that a worker runs must not see RaftQueue's credentials, because the command is not trusted. Variables that
+    /// belong to the application are passed on.
     /// </summary>
     [Fact]
-    public async Task ACommandDoesNotSeeTheToken()
+    public async Task ACommandDoesNotSeeRaftQueuesSecrets()
     {
         string id = (await cluster.CommandAsync("enqueue", "environment", "1")).Ok();
         var environment = new Dictionary<string, string>(cluster.Environment)
         {
             ["RAFTQUEUE_TOKEN"] = "0123456789abcdef",
             ["RaftQueue__ClusterSecret"] = "fedcba9876543210",
+            ["RaftQueue:AdminToken"] = "0123456789abcdef",
+            ["RAFTQUEUE_DATABASE"] = "postgres://user:password@localhost/shop",
+            ["Kestrel__Certificates__Default__Password"] = "password",
+            ["REDIS_URL"] = "redis://localhost",
         };
-        (
-            await Run.ToEndAsync(
-                environment,
-                null,
-                "work",
-                "environment",
-                "--once",
-                "--",
-                "sh",
-                "-c",
-                "echo \"token: $RAFTQUEUE_TOKEN$RaftQueue__ClusterSecret, server: $RAFTQUEUE_SERVER\""
-            )
-        ).Ok();
-        string result = (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()!;
-        Assert.Equal($"token: , server: {environment["RAFTQUEUE_SERVER"]}\n", result);
+        (await Run.ToEndAsync(environment, null, ["work", "environment", "--once", "--", "env"])).Ok();
+        string[] lines = (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()!.Split('\n');
+        Assert.Equal(
+            ["RAFTQUEUE_SERVER", "REDIS_URL"],
+            lines.Select(line => line.Split('=')[0]).Where(environment.ContainsKey).Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]

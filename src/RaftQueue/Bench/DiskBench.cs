@@ -10,7 +10,6 @@ namespace RaftQueue.Bench;
 /// </summary>
 internal sealed class DiskBench
 {
-    private const string FileName = "raftqueue-bench-disk.tmp";
     private const int FileBytes = 16 * 1024 * 1024;
     private const int BlockBytes = 4096;
 
@@ -21,7 +20,8 @@ internal sealed class DiskBench
     /// <exception cref="DiskException">A disk operation failed.</exception>
     public void Run(IDisk disk, string directory, TimeSpan time, CancellationToken stop)
     {
-        string path = Path.Combine(directory, FileName);
+        // The name is unpredictable, so that another user of the directory cannot prepare a link with that name.
+        string path = Path.Combine(directory, $"raftqueue-bench-disk-{Guid.NewGuid():N}.tmp");
         try
         {
             using IDiskFile file = disk.Open(path, create: true);

@@ -21,34 +21,46 @@ internal static class BackupCommand
     private static async Task<int> RunAsync(ClientCommand run, string path)
     {
         string part = path + ".part";
+        // The stream stays open until the file has its final name, so that another backup sees that the file is in use.
+        await using FileStream stream = CreatePart(part);
         try
         {
-            await using (FileStream stream = Create(part))
-                await run.Client.BackupAsync(stream);
-            DateTimeOffset taken;
-            using (BackupFile backup = BackupFile.Open(part))
-                taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);
+            await run.Client.BackupAsync(stream);
+            using var backup = new BackupFile(stream, part);
             IDisk disk = SystemDisk.Create();
             using (IDiskFile file = disk.Open(part, create: false))
                 file.DataSync();
             disk.Rename(part, path);
             disk.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            Report(run, path, new FileInfo(path).Length, taken);
+            Report(run, path, stream.Length, DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs));
             return ExitCode.Success;
         }
-        finally
+        catch
         {
             File.Delete(part);
+            throw;
         }
     }
 
-    /// <summary>Creates the file with owner-only permissions, because payloads may be confidential.</summary>
-    private static FileStream Create(string path)
+    /// <summary>
+    /// Creates the temporary file with owner-only permissions, because payloads may be confidential. It replaces the leftover of
+    /// an interrupted backup, but not the file of a running one, on which the runtime holds a shared lock.
+    /// </summary>
+    private static FileStream CreatePart(string part)
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.ReadWrite };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        return new FileStream(path, options);
+        try
+        {
+            if (PrivateFile.ExistsWithoutLink(part))
+                File.OpenHandle(part, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
+            return PrivateFile.Create(part);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && Path.Exists(part))
+        {
+            throw new IOException(
+                $"cannot replace {part}: {exception.Message} Unless another backup is writing it, delete it and try again.",
+                exception
+            );
+        }
     }
 
     private static void Report(ClientCommand run, string path, long bytes, DateTimeOffset taken)

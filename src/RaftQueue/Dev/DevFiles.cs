@@ -2,6 +2,7 @@ using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Text.Json;
 using RaftQueue.Commands;
+using RaftQueue.Output;
 
 namespace RaftQueue.Dev;
 
@@ -70,7 +71,8 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         };
         files.CheckPorts("");
         System.IO.Directory.CreateDirectory(directory);
-        File.WriteAllText(Path.Combine(directory, ".gitignore"), "*\n");
+        using (FileStream ignore = PrivateFile.Create(Path.Combine(directory, ".gitignore")))
+            ignore.Write("*\n"u8);
         string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32));
         for (int node = 1; node <= files.Nodes; node++)
             files.WriteConfig(node, secret);
@@ -165,10 +167,7 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     /// <summary>Writes a JSON file that only its owner can read.</summary>
     private static void Write<T>(string file, T content)
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using var writer = new StreamWriter(file, options);
+        using var writer = new StreamWriter(PrivateFile.Create(file));
         writer.WriteLine(JsonSerializer.Serialize(content, Indented));
     }
 }

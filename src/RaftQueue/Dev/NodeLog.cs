@@ -1,4 +1,5 @@
 using System.Text;
+using RaftQueue.Output;
 
 namespace RaftQueue.Dev;
 
@@ -11,8 +12,13 @@ internal sealed class NodeLog(Stream file) : IDisposable
     private readonly Lock _lock = new();
     private long _missing;
 
+    /// <summary>Opens the log of an earlier run, or creates a new one. A symbolic link is replaced, not followed.</summary>
     public static NodeLog Append(string path) =>
-        new(new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
+        new(
+            PrivateFile.ExistsWithoutLink(path)
+                ? new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0)
+                : PrivateFile.Create(path)
+        );
 
     public void Write(string line)
     {

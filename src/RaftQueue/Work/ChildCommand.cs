@@ -77,6 +77,18 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         return Encoding.UTF8.GetBytes(placeholder);
     }
 
+    /// <summary>
+    /// Returns whether an environment variable may hold one of RaftQueue's credentials, which a command must not see because it
+    /// is not trusted. In the name of a node's setting, <c>__</c> and <c>:</c> are equivalent.
+    /// </summary>
+    private static bool IsSecret(string variable)
+    {
+        string name = variable.Replace("__", ":", StringComparison.Ordinal).ToUpperInvariant();
+        return name is "RAFTQUEUE_TOKEN" or "RAFTQUEUE_DATABASE"
+            || name.StartsWith("RAFTQUEUE:", StringComparison.Ordinal)
+            || name.StartsWith("KESTREL:CERTIFICATES:", StringComparison.Ordinal);
+    }
+
     private Process Start(Job job, string placeholder)
     {
         string file = command[0].Replace("{}", placeholder, StringComparison.Ordinal);
@@ -90,14 +102,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
             start.CreateNewProcessGroup = true;
         foreach (string argument in command.Skip(1))
             start.ArgumentList.Add(argument.Replace("{}", placeholder, StringComparison.Ordinal));
-        // Remove tokens and secrets, because they grant access to the whole cluster and the command is not trusted.
-        foreach (
-            string name in start
-                .Environment.Keys.Where(name =>
-                    name is "RAFTQUEUE_TOKEN" || name.StartsWith("RaftQueue__", StringComparison.OrdinalIgnoreCase)
-                )
-                .ToArray()
-        )
+        foreach (string name in start.Environment.Keys.Where(IsSecret).ToArray())
             start.Environment.Remove(name);
         start.Environment["RAFTQUEUE_JOB_ID"] = job.Id;
         start.Environment["RAFTQUEUE_QUEUE"] = job.Queue;

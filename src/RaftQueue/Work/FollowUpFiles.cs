@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftQueue.Client;
@@ -22,8 +23,11 @@ internal sealed class FollowUpFiles : IDisposable
         new JsonSerializerOptions(ClientJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow }
     );
 
-    /// <summary>A temporary directory that only this user can access.</summary>
-    private readonly Lazy<string> _directory = new(() => Directory.CreateTempSubdirectory("raftqueue-").FullName);
+    /// <summary>
+    /// A temporary directory for each running attempt, which only this user can access. A directory is never reused, because a
+    /// temporary file cleaner may remove an idle one, and another user could then create one with the same name.
+    /// </summary>
+    private readonly ConcurrentDictionary<(string JobId, long Fence), string> _directories = new();
 
     /// <summary>
     /// Returns the path to which an attempt's command may write follow-up jobs. The file does not exist yet. Returns null if
@@ -33,15 +37,8 @@ internal sealed class FollowUpFiles : IDisposable
     {
         try
         {
-            // Recreate the directory, because a temporary file cleaner may have removed it after a long idle time.
-            if (OperatingSystem.IsWindows())
-                Directory.CreateDirectory(_directory.Value);
-            else
-                Directory.CreateDirectory(
-                    _directory.Value,
-                    UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-                );
-            return FileOf(job, variable);
+            string directory = _directories.GetOrAdd(KeyOf(job), _ => Directory.CreateTempSubdirectory("raftqueue-").FullName);
+            return Path.Combine(directory, variable);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -54,9 +51,9 @@ internal sealed class FollowUpFiles : IDisposable
     public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job, string variable)
     {
         var jobs = new List<NewJob>();
-        if (!_directory.IsValueCreated || !File.Exists(FileOf(job, variable)))
+        if (!_directories.TryGetValue(KeyOf(job), out string? directory) || !File.Exists(Path.Combine(directory, variable)))
             return jobs;
-        await using FileStream file = File.OpenRead(FileOf(job, variable));
+        await using FileStream file = File.OpenRead(Path.Combine(directory, variable));
         try
         {
             await foreach (NewJob? next in JsonSerializer.DeserializeAsyncEnumerable(file, Strict.NewJob, topLevelValues: true))
@@ -74,20 +71,19 @@ internal sealed class FollowUpFiles : IDisposable
         return jobs;
     }
 
-    public void Delete(Job job)
-    {
-        if (!_directory.IsValueCreated)
-            return;
-        foreach (string file in new[] { FileOf(job, Then), FileOf(job, ThenIfDead) }.Where(File.Exists))
-            File.Delete(file);
-    }
+    public void Delete(Job job) => Delete(KeyOf(job));
 
     public void Dispose()
     {
-        if (_directory.IsValueCreated && Directory.Exists(_directory.Value))
-            Directory.Delete(_directory.Value, recursive: true);
+        foreach ((string JobId, long Fence) attempt in _directories.Keys)
+            Delete(attempt);
     }
 
-    private string FileOf(Job job, string variable) =>
-        Path.Combine(_directory.Value, $"{job.Id}-{job.Attempt}-{job.Lease!.Fence}-{variable}");
+    private static (string JobId, long Fence) KeyOf(Job job) => (job.Id, job.Lease!.Fence);
+
+    private void Delete((string JobId, long Fence) attempt)
+    {
+        if (_directories.TryRemove(attempt, out string? directory) && Directory.Exists(directory))
+            Directory.Delete(directory, recursive: true);
+    }
 }

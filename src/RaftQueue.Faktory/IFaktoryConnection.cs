@@ -12,6 +12,9 @@ public interface IFaktoryConnection
     /// <summary>Signaled when the client disconnects or closes its sending side.</summary>
     CancellationToken Closed { get; }
 
+    /// <summary>Reports that the client's HELLO had a wrong password or none.</summary>
+    void ReportFailedLogin(bool isPasswordMissing);
+
     /// <summary>Marks the start of a command. The connection is not idle until <see cref="End"/> is called.</summary>
     void Begin();
 

@@ -56,7 +56,11 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         {
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
             if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "") == false)
+            {
+                client.ReportFailedLogin(isPasswordMissing: string.IsNullOrEmpty(hello.RootElement.Text("pwdhash")));
                 return "Invalid password";
+            }
+
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }

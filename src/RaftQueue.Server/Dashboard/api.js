@@ -43,6 +43,16 @@ export async function signIn(token) {
   setConnection({ tokenRequired: false });
 }
 
+/** Deletes the session cookie, and reloads the page so that it no longer shows or holds any of the cluster's data. */
+export async function signOut() {
+  try {
+    await send('DELETE', 'session', {});
+  } catch (error) {
+    if (error.status !== 401) throw error; // 401 means that the session has already ended
+  }
+  location.reload();
+}
+
 /**
  * Sends a GET request, and throws an ApiError if it fails. `path` is relative to /v1/, as in `jobs?state=dead`. To preserve a
  * job's payload exactly, pass the parser from json.js as `parse`.

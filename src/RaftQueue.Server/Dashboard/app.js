@@ -1,7 +1,7 @@
 // The application shell. Each view is a module in views/ and queries the node through api.js.
 import { html, render } from './lib/preact.js';
 import { useAddress, to } from './address.js';
-import { Connection } from './connection.js';
+import { Connection, SignOut } from './connection.js';
 import { keepSampling } from './samples.js';
 import { Overview } from './views/overview.js';
 import { Queues } from './views/queues.js';
@@ -34,6 +34,7 @@ function App() {
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>
         <ul>${views.map((one) => html`
           <li key=${one.view}><a href=${to(one.view)} aria-current=${one === open ? 'page' : null}>${one.title}</a></li>`)}</ul>
+        <${SignOut} />
       </nav></div>
       <main id="main" tabindex="-1">
         <${Connection} view=${open.view} />

@@ -2,8 +2,8 @@
 // another node.
 import { html, useEffect, useReducer, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { ApiError, connection, get, signIn, useLive, watchConnection } from './api.js';
-import { Dialog, Failure } from './parts.js';
+import { ApiError, connection, get, signIn, signOut, useLive, watchConnection } from './api.js';
+import { Action, Dialog, Failure } from './parts.js';
 import { troubles } from './troubles.js';
 
 const failoverDelayMs = 3000;
@@ -69,6 +69,12 @@ function UnreachableBanner({ since, cluster }) {
       : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'}</p>`;
 }
 
+/** The sign-out button. It is absent if the browser has no session, as on a cluster that requires no token. */
+export function SignOut() {
+  const session = useLive('session', 60_000).data;
+  return session?.signedIn && html`<div class="sign-out"><${Action} press=${signOut}>Sign out<//></div>`;
+}
+
 function SignInDialog({ close }) {
   const [value, setValue] = useState('');
   const [error, setError] = useState(null);
@@ -87,7 +93,8 @@ function SignInDialog({ close }) {
         ${error && html`<${Failure} error=${error} />`}
         <label>Token<input type="password" autocomplete="current-password" required value=${value}
           onInput=${(event) => setValue(event.target.value)} /></label>
-        <small>Enter the nodes' <code>AdminToken</code> setting. You stay signed in until you close the browser.</small>
+        <small>Enter the nodes' <code>AdminToken</code> setting. You stay signed in for 12 hours, or until you sign out
+          or close the browser.</small>
         <div class="buttons"><button class="main">Sign in</button></div>
       </form>
     <//>`;

@@ -9,10 +9,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary>
-/// <c>GET /</c> and <c>/assets/…</c> serve the dashboard's embedded files unchanged. <c>POST /v1/session</c> exchanges the token
-/// for a cookie that authenticates the browser from then on.
-/// </summary>
+/// <summary><c>GET /</c> and <c>/assets/…</c> serve the dashboard's embedded files unchanged.</summary>
 internal static class DashboardEndpoints
 {
     private const string Prefix = "Dashboard/"; // prefix of the resource names; see the project file
@@ -23,15 +20,6 @@ internal static class DashboardEndpoints
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost("/v1/session", server.Handle(WorkLane.Status, static context =>
-            {
-                // Require the admin token itself, so that a session cookie cannot be used to renew the session.
-                if (context.Server.Sessions is not null && context.Http.Request.Headers.Authorization.Count == 0)
-                    return Task.FromResult<Problem?>(RequestHandler.NoToken);
-                context.Server.Sessions?.Begin(context.Http);
-                context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
-                return Task.FromResult<Problem?>(null);
-            }));
         foreach (
             string name in typeof(DashboardEndpoints)
                 .Assembly.GetManifestResourceNames()

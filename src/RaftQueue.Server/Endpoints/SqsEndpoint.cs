@@ -23,6 +23,7 @@ internal static class SqsEndpoint
     private const string CredentialStart = "Credential=";
 
     private static readonly ClientProtocol Protocol = new(
+        "SQS",
         static (request, token, _) => token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
         static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
     );

@@ -69,6 +69,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
     internal IEnumerable<RouteEndpoint> Routes =>
         _app.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
 
+    /// <summary>The source of all loggers, exposed so that tests can record the log.</summary>
+    internal ILoggerFactory Logging => _app.Services.GetRequiredService<ILoggerFactory>();
+
     internal OpenConnections Connections => _server.Connections;
 
     /// <summary>

@@ -5,6 +5,7 @@ using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
+using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -35,6 +36,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// Gets the service that issues and validates the dashboard's session cookies, or null if no admin token is required.
     /// </summary>
     public BrowserSession? Sessions { get; } = options.AdminToken is { } token ? new BrowserSession(token, clock) : null;
+
+    public AuthenticationLog AuthenticationLog { get; } = new(logger, clock);
 
     public HostNames HostNames { get; } = new(options, node.Status);
 

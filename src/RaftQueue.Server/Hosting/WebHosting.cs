@@ -22,6 +22,7 @@ internal static class WebHosting
 {
     private const int MaxRequestLineBytes = 8 * 1024;
     private const int MaxHeaderBytes = 8 * 1024;
+    private const int MaxUnreadBytes = 64 * 1024;
 
     private const int MaxHeaders = 100;
 
@@ -66,6 +67,8 @@ internal static class WebHosting
             sockets.UnsafePreferInlineScheduling = true;
             // Allocating the read buffer early saves one system call per request and costs 4 KiB per idle connection.
             sockets.WaitForDataBeforeAllocatingBuffer = false;
+            // The default lets any client park 1 MiB of input in this process behind a response that it does not read.
+            sockets.MaxReadBufferSize = MaxUnreadBytes;
         });
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -101,6 +104,7 @@ internal static class WebHosting
         EventEndpoint.Map(app, server);
         NotImplementedEndpoints.Map(app, server);
         OpenApiEndpoint.Map(app, server);
+        SessionEndpoints.Map(app, server);
         DashboardEndpoints.Map(app, server);
     }
 

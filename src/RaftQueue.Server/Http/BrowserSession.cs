@@ -14,7 +14,7 @@ namespace RaftQueue.Server.Http;
 internal sealed class BrowserSession(AdminToken token, IClock clock)
 {
     // The session also ends when the browser is closed.
-    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(30);
+    private static readonly TimeSpan MaxLifetime = TimeSpan.FromHours(12);
 
     private readonly byte[] _key = token.DeriveKey("browser session");
 
@@ -27,17 +27,13 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
     public void Begin(HttpContext http)
     {
         string expiry = (clock.WallUnixMs + (long)MaxLifetime.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        http.Response.Cookies.Append(
-            _cookie,
-            $"{expiry}.{Sign(expiry)}",
-            new CookieOptions
-            {
-                HttpOnly = true,
-                SameSite = SameSiteMode.Strict,
-                Secure = http.Request.IsHttps,
-            }
-        );
+        http.Response.Cookies.Append(_cookie, $"{expiry}.{Sign(expiry)}", OptionsFor(http));
     }
+
+    /// <summary>
+    /// Makes the browser delete its cookie. A copy of the cookie stays valid until it expires, because nodes store no sessions.
+    /// </summary>
+    public void End(HttpContext http) => http.Response.Cookies.Delete(_cookie, OptionsFor(http));
 
     public bool IsValid(HttpRequest request)
     {
@@ -46,6 +42,14 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
         return CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(signature), Encoding.UTF8.GetBytes(Sign(expiry)))
             && long.Parse(expiry, CultureInfo.InvariantCulture) > clock.WallUnixMs;
     }
+
+    private static CookieOptions OptionsFor(HttpContext http) =>
+        new()
+        {
+            HttpOnly = true,
+            SameSite = SameSiteMode.Strict,
+            Secure = http.Request.IsHttps,
+        };
 
     private string Sign(string expiry) => Convert.ToHexStringLower(HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(expiry)));
 }

@@ -4,9 +4,11 @@ using RaftQueue.Server.Contracts;
 namespace RaftQueue.Server.Http;
 
 /// <summary>Defines how one kind of client authenticates and receives errors.</summary>
+/// <param name="Name">The protocol's name in the log.</param>
 /// <param name="HasToken">Returns whether a request carries the cluster's token or a valid browser session.</param>
 /// <param name="RefuseAsync">Sends an error response in the format that this kind of client expects.</param>
 internal sealed record ClientProtocol(
+    string Name,
     Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken,
     Func<HttpContext, Problem, Task> RefuseAsync
 )
@@ -16,6 +18,7 @@ internal sealed record ClientProtocol(
     /// problems.
     /// </summary>
     public static readonly ClientProtocol Api = new(
+        "HTTP",
         static (request, token, sessions) => token.MatchesHeader(request.Headers.Authorization) || sessions.IsValid(request),
         static (http, problem) =>
         {

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Connections;
 using RaftQueue.Faktory;
 using RaftQueue.JobService;
@@ -54,6 +55,9 @@ internal sealed class FaktoryListener : IDisposable
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
 
         public CancellationToken Closed => connection.ConnectionClosed;
+
+        public void ReportFailedLogin(bool isPasswordMissing) =>
+            server.AuthenticationLog.Failed("Faktory", (connection.RemoteEndPoint as IPEndPoint)?.Address, isPasswordMissing);
 
         public void Begin()
         {

@@ -16,7 +16,7 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal static class RequestHandler
 {
-    public static readonly Problem NoToken = new(
+    private static readonly Problem NoToken = new(
         ProblemCode.Unauthorized,
         "Authentication is required. Send the header 'Authorization: Bearer TOKEN', "
             + "where TOKEN is the AdminToken setting of the cluster's nodes."
@@ -130,7 +130,7 @@ internal static class RequestHandler
                         + $"add it to this node's AllowedHosts setting."
                 );
         }
-        else if (!AllowsAnonymous(http) && !protocol.HasToken(http.Request, token, server.Sessions!))
+        else if (!Authentication.Admit(http, server, protocol, token, AllowsAnonymous(http)))
         {
             return http.Request.Headers.Authorization.Count == 0 ? NoToken : WrongToken;
         }

@@ -95,6 +95,12 @@ internal static partial class ServerLog
     [LoggerMessage(17, LogLevel.Error, "A command from the Faktory client at {Client} failed; the connection was closed")]
     public static partial void FaktoryFailed(ILogger logger, Exception exception, EndPoint? client);
 
+    [LoggerMessage(18, LogLevel.Warning, "Authentication failed for the {Protocol} client at {Client}: the token is {Reason}")]
+    public static partial void AuthenticationFailed(ILogger logger, string protocol, IPAddress? client, string reason);
+
+    [LoggerMessage(19, LogLevel.Warning, "{Count} earlier authentication failure(s) were omitted from the log")]
+    public static partial void AuthenticationFailuresOmitted(ILogger logger, long count);
+
     [LoggerMessage(20, LogLevel.Information, "{Message}")]
     public static partial void Node(ILogger logger, string message);
 

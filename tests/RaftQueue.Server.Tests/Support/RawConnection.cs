@@ -15,6 +15,8 @@ internal sealed class RawConnection : IDisposable
         _stream = client.GetStream();
     }
 
+    public int LocalPort => ((System.Net.IPEndPoint)_client.Client.LocalEndPoint!).Port;
+
     public static async Task<RawConnection> OpenAsync(Uri address, int? receiveBufferBytes = null)
     {
         var client = new TcpClient();

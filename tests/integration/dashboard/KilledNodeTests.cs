@@ -10,7 +10,7 @@ namespace RaftQueue.Dashboard.Tests;
 [Collection(InChromium.Name)]
 public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
 {
-    private const string Token = "0123456789abcdef";
+    internal const string Token = "0123456789abcdef";
 
     private readonly LocalCluster _cluster = new() { Restarts = false, Token = Token };
 
@@ -80,7 +80,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
         });
     }
 
-    private static async Task SignInAsync(IPage page, string token)
+    internal static async Task SignInAsync(IPage page, string token)
     {
         ILocator dialog = page.GetByRole(AriaRole.Dialog);
         await dialog.GetByLabel("Token").FillAsync(token);

@@ -7,7 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 /// <summary>Tests a node that has the <c>AdminToken</c> setting.</summary>
 public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassFixture<AdminTokenTests.LockedNode>
 {
-    private const string Token = "correct-horse.battery_staple~1+/=";
+    internal const string Token = "correct-horse.battery_staple~1+/=";
     private static readonly string[] OpenRoutes = ["/", "/healthz/live", "/healthz/ready", "/openapi/v1.json"];
 
     private readonly HttpClient _http = locked.Node.Http;

@@ -1,0 +1,49 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Http;
+
+namespace RaftQueue.Server.Endpoints;
+
+/// <summary><c>/v1/session</c>: signs a browser in and out, and reports whether it is signed in.</summary>
+internal static class SessionEndpoints
+{
+    private const string Address = "/v1/session";
+
+    /// <summary>Accepts only the token itself, so that a session cookie cannot be used to renew the session.</summary>
+    private static readonly ClientProtocol TokenOnly = ClientProtocol.Api with
+    {
+        HasToken = static (request, token, _) => token.MatchesHeader(request.Headers.Authorization),
+    };
+
+    public static void Map(IEndpointRouteBuilder routes, ServerContext server)
+    {
+        routes.MapPost(Address, server.Handle(TokenOnly, static _ => ValueTask.FromResult(WorkLane.Status), SignInAsync));
+        routes.MapDelete(Address, server.Handle(WorkLane.Status, SignOutAsync));
+        routes.MapGetAndHead(Address, server.Handle(WorkLane.Status, GetAsync));
+    }
+
+    private static Task<Problem?> SignInAsync(RequestContext context)
+    {
+        context.Server.Sessions?.Begin(context.Http);
+        context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.FromResult<Problem?>(null);
+    }
+
+    private static Task<Problem?> SignOutAsync(RequestContext context)
+    {
+        context.Server.Sessions?.End(context.Http);
+        context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.FromResult<Problem?>(null);
+    }
+
+    /// <summary>Reports whether the request has a valid session cookie, which the dashboard's scripts cannot read.</summary>
+    private static async Task<Problem?> GetAsync(RequestContext context)
+    {
+        bool isSignedIn = context.Server.Sessions?.IsValid(context.Http.Request) == true;
+        byte[] body = (isSignedIn ? """{"signedIn":true}"""u8 : """{"signedIn":false}"""u8).ToArray();
+        await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, body);
+        return null;
+    }
+}

@@ -27,7 +27,7 @@ internal sealed class OutboxRow
     public OutboxRow(long id, string key, string queue, string job)
     {
         Id = id;
-        Key = "outbox:" + key;
+        JobKey = key;
         Queue = queue;
         // The queue name becomes a URL path segment, and URL normalization would remove an empty, "." or ".." segment.
         if (queue is "" or "." or "..")
@@ -45,8 +45,11 @@ internal sealed class OutboxRow
 
     public long Id { get; }
 
+    /// <summary>The <c>job_key</c> column, which unlike the id is never reused.</summary>
+    public string JobKey { get; }
+
     /// <summary>The key by which the cluster deduplicates the row if it is sent twice.</summary>
-    public string Key { get; }
+    public string Key => "outbox:" + JobKey;
 
     public string Queue { get; }
 

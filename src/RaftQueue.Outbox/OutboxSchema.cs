@@ -2,7 +2,8 @@ namespace RaftQueue.Outbox;
 
 /// <summary>
 /// The SQL that creates the outbox tables, for use in a migration. <c>raftqueue_outbox</c> holds the jobs that the relay has not
-/// forwarded yet, and <c>raftqueue_outbox_failed</c> holds the jobs that the cluster rejected, with the reason.
+/// forwarded yet, <c>raftqueue_outbox_failed</c> holds the jobs that the cluster rejected, with the reason, and
+/// <c>raftqueue_outbox_lease</c> records which relay is active.
 /// </summary>
 public static class OutboxSchema
 {
@@ -23,6 +24,11 @@ public static class OutboxSchema
           reason text not null,
           failed_at timestamptz not null default now()
         );
+        create table raftqueue_outbox_lease (
+          id int primary key,
+          holder text not null,
+          expires_at timestamptz not null
+        );
         """;
 
     /// <summary>The schema for MariaDB 10.6 and later, and for MySQL 8.0.16 and later.</summary>
@@ -41,6 +47,11 @@ public static class OutboxSchema
           created_at timestamp(6) not null,
           reason text character set utf8mb4 not null,
           failed_at timestamp(6) not null default current_timestamp(6)
+        ) engine = InnoDB;
+        create table raftqueue_outbox_lease (
+          id int not null primary key,
+          holder text character set utf8mb4 not null,
+          expires_at datetime(6) not null comment 'UTC'
         ) engine = InnoDB;
         """;
 }

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using System.Globalization;
 
@@ -5,67 +6,30 @@ namespace RaftQueue.Outbox;
 
 /// <summary>
 /// A relay's access to the outbox table over one connection. No transaction is open during requests to the cluster, because the
-/// cluster deduplicates a row that is sent again by its key.
+/// cluster deduplicates a row that is sent again by its key. No transaction spans two commands either, so a suspended relay holds
+/// no lock.
 /// </summary>
-internal sealed class OutboxTable : IAsyncDisposable
+internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
 {
     private const int MaxRows = 500;
     private const int MaxChars = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
 
-    /// <summary>
-    /// The SQL that acquires the relay lock. The lock only keeps other relays from duplicating work; correctness does not depend
-    /// on it. The server releases it after two idle minutes, for example if the relay's machine has failed.
-    /// </summary>
-    private const string LockPostgreSql = """
-        select set_config(name, '120000', false) from pg_settings where name = 'idle_session_timeout';
-        select pg_try_advisory_lock(1917024353, 'raftqueue_outbox'::regclass::oid::int)::int
-        """;
-
-    private const string LockMySql =
-        "set wait_timeout = 120, time_zone = '+00:00'; select get_lock(concat('raftqueue_outbox ', "
-        + "left(sha2(database(), 256), 40)), 0)";
-
-    private readonly DbConnection _connection;
     private int _rowLimit = MaxRows;
 
-    private OutboxTable(DbConnection connection) => _connection = connection;
-
-    public string Database => _connection.Database;
+    public string Database => connection.Database;
 
     /// <summary>Whether the last read may have left rows unread.</summary>
     public bool HasMore { get; private set; }
 
-    public static async Task<OutboxTable> OpenAsync(DbDataSource database, CancellationToken cancellationToken) =>
-        new(await database.OpenConnectionAsync(cancellationToken).ConfigureAwait(false));
-
-    public ValueTask DisposeAsync() => _connection.DisposeAsync();
-
-    /// <summary>Acquires the relay lock for the lifetime of the connection. Returns false if another relay holds it.</summary>
-    public async Task<bool> TryLockAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the age of the oldest row, or null if the outbox is empty.</summary>
+    public async Task<TimeSpan?> GetLagAsync(CancellationToken cancellationToken)
     {
-        await using DbCommand version = Command("select version()");
-        bool isPostgreSql = ((string)(await version.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!).StartsWith(
-            "PostgreSQL",
-            StringComparison.Ordinal
+        await using DbCommand command = connection.CreateCommand(
+            $"select {dialect.RowAgeSeconds} from raftqueue_outbox order by id limit 1"
         );
-        await using DbCommand command = Command(isPostgreSql ? LockPostgreSql : LockMySql);
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        if (isPostgreSql)
-            await reader.NextResultAsync(cancellationToken).ConfigureAwait(false);
-        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false)
-            && Convert.ToInt64(reader.GetValue(0), CultureInfo.InvariantCulture) == 1;
-    }
-
-    /// <summary>Returns the age of the oldest row, or zero if the outbox is empty.</summary>
-    public async Task<TimeSpan> GetLagAsync(CancellationToken cancellationToken)
-    {
-        await using DbCommand command = Command(
-            "select current_timestamp(6), created_at from raftqueue_outbox order by id limit 1"
-        );
-        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false)
-            ? reader.GetDateTime(0) - reader.GetDateTime(1)
-            : TimeSpan.Zero;
+        return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is { } seconds
+            ? TimeSpan.FromSeconds(Convert.ToDouble(seconds, CultureInfo.InvariantCulture))
+            : null;
     }
 
     /// <summary>Reads the oldest rows, as many as fit in one request.</summary>
@@ -75,14 +39,10 @@ internal sealed class OutboxTable : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        await using DbCommand command = Command("");
-        foreach ((int i, string queue) in excludedQueues.Index())
-            command.AddParameter($"@q{i}", queue);
-        string others =
-            excludedQueues.Count == 0
-                ? ""
-                : $"where queue not in ({string.Join(',', excludedQueues.Select((_, i) => $"@q{i}"))})";
-        command.CommandText = $"select id, job_key, queue, job from raftqueue_outbox {others} order by id limit {_rowLimit}";
+        await using DbCommand command = connection.CreateCommand();
+        string others = excludedQueues.Count == 0 ? "" : $"where queue not in ({command.AddParameters(excludedQueues)})";
+        command.CommandText =
+            $"select id, concat(job_key), queue, job from raftqueue_outbox {others} order by id limit {_rowLimit}";
         await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var rows = new List<OutboxRow>();
         int chars = 0;
@@ -92,7 +52,7 @@ internal sealed class OutboxTable : IAsyncDisposable
             chars += job.Length;
             if (chars > MaxChars && rows.Count > 0)
                 break;
-            rows.Add(new OutboxRow(reader.GetInt64(0), reader.GetValue(1).ToString()!, reader.GetString(2), job));
+            rows.Add(new OutboxRow(reader.GetInt64(0), reader.GetString(1), reader.GetString(2), job));
         }
 
         HasMore = chars >= MaxChars || rows.Count == _rowLimit;
@@ -102,38 +62,46 @@ internal sealed class OutboxTable : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>
-    /// Deletes rows by their exact ids, because a range scan makes MariaDB wait for transactions that have just written to the
-    /// range.
-    /// </summary>
-    public async Task DeleteAsync(IEnumerable<OutboxRow> rows)
+    public async Task DeleteAsync(IReadOnlyCollection<OutboxRow> rows)
     {
-        string ids = string.Join(',', rows.Select(row => row.Id));
-        if (ids.Length == 0)
+        if (rows.Count == 0)
             return;
-        await using DbCommand command = Command($"delete from raftqueue_outbox where id in ({ids})");
+        await using DbCommand command = connection.CreateCommand();
+        command.CommandText = $"delete from raftqueue_outbox where {Matching(rows, command)}";
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
     /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.RejectionReason"/>.</summary>
     public async Task MoveToFailedAsync(OutboxRow row)
     {
-        await using DbTransaction transaction = await _connection.BeginTransactionAsync().ConfigureAwait(false);
-        await using DbCommand command = Command(
-            "insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason) "
-                + $"select job_key, queue, job, created_at, @reason from raftqueue_outbox where id = {row.Id};\n"
-                + $"delete from raftqueue_outbox where id = {row.Id}"
-        );
-        command.Transaction = transaction;
+        await using DbCommand command = connection.CreateCommand();
+        string condition = Matching([row], command);
         command.AddParameter("@reason", row.RejectionReason!);
-        await command.ExecuteNonQueryAsync().ConfigureAwait(false);
-        await transaction.CommitAsync().ConfigureAwait(false);
+        command.CommandText = $"""
+            begin;
+            insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason)
+              select job_key, queue, job, created_at, @reason from raftqueue_outbox where {condition};
+            delete from raftqueue_outbox where {condition};
+            commit
+            """;
+        try
+        {
+            await command.ExecuteNonQueryAsync().ConfigureAwait(false);
+        }
+        catch (DbException) when (connection.State == ConnectionState.Open)
+        {
+            // The driver did not begin this transaction, so it may return the connection to its pool without ending it.
+            await using DbCommand rollback = connection.CreateCommand("rollback");
+            await rollback.ExecuteNonQueryAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
-    private DbCommand Command(string text)
-    {
-        DbCommand command = _connection.CreateCommand();
-        command.CommandText = text;
-        return command;
-    }
+    /// <summary>
+    /// Returns a condition that selects the rows. It lists exact ids, because a range scan makes MariaDB wait for transactions
+    /// that have just written to the range. It also compares keys, because a truncation or a failover can assign an id again.
+    /// </summary>
+    private static string Matching(IReadOnlyCollection<OutboxRow> rows, DbCommand command) =>
+        $"id in ({string.Join(',', rows.Select(row => row.Id))}) "
+        + $"and concat(job_key) in ({command.AddParameters(rows.Select(row => row.JobKey))})";
 }

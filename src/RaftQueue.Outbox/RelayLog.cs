@@ -41,6 +41,9 @@ internal sealed class RelayLog(ILogger logger)
         );
     }
 
+    public void LeaseNotReleased(string reason) =>
+        logger.LogWarning("The relay's lease was not released, so another relay must wait until it expires: {Reason}", reason);
+
     /// <summary>Logs a warning that a resource that the relay needs is unavailable, once per outage.</summary>
     public void Failed(string what, string reason)
     {

@@ -4,7 +4,11 @@ using RaftQueue.Client;
 namespace RaftQueue.Outbox;
 
 /// <summary>Enqueues outbox rows and identifies those that the cluster rejects permanently.</summary>
-internal sealed class RowSender(RaftQueueClient client)
+/// <param name="holdsLease">
+/// Called before every request. After another relay has taken over, the rows may have been enqueued so long ago that the cluster
+/// no longer deduplicates them.
+/// </param>
+internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLease)
 {
     /// <summary>
     /// Enqueues the rows of one queue in order. Returns the error that stopped it early, such as a full queue or an unavailable
@@ -26,7 +30,8 @@ internal sealed class RowSender(RaftQueueClient client)
                 // A row whose job sets its own `unique` option is deduplicated by an idempotency key instead. A retry must then
                 // be an identical request, so such a row is sent alone.
                 OutboxRow[] batch = rows[i].HasOwnUnique ? [rows[i]] : [.. rows.Skip(i).TakeWhile(row => !row.HasOwnUnique)];
-                await SendAsync(batch, abort).ConfigureAwait(false);
+                if (!await SendAsync(batch, abort).ConfigureAwait(false))
+                    break;
                 i += batch.Length;
             }
 
@@ -38,10 +43,13 @@ internal sealed class RowSender(RaftQueueClient client)
         }
     }
 
-    private async Task SendAsync(OutboxRow[] rows, CancellationToken cancellationToken)
+    /// <summary>Returns false if the lease was lost before all rows were sent.</summary>
+    private async Task<bool> SendAsync(OutboxRow[] rows, CancellationToken cancellationToken)
     {
         while (rows.Length > 0)
         {
+            if (!await holdsLease().ConfigureAwait(false))
+                return false;
             try
             {
                 string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
@@ -50,7 +58,7 @@ internal sealed class RowSender(RaftQueueClient client)
                     .ConfigureAwait(false);
                 foreach (OutboxRow row in rows)
                     row.IsEnqueued = true;
-                return;
+                return true;
             }
             catch (RaftQueueException rejection) when (IsPermanent(rejection) || (rejection.Status == 429 && rows.Length > 1))
             {
@@ -61,13 +69,16 @@ internal sealed class RowSender(RaftQueueClient client)
                 {
                     // Split the batch, because part of it may be accepted if it was too large for a request or for the queue's
                     // free capacity.
-                    await SendAsync(rows[..(rows.Length / 2)], cancellationToken).ConfigureAwait(false);
+                    if (!await SendAsync(rows[..(rows.Length / 2)], cancellationToken).ConfigureAwait(false))
+                        return false;
                     others = rows[(rows.Length / 2)..];
                 }
 
                 rows = others;
             }
         }
+
+        return true;
     }
 
     /// <summary>

@@ -57,6 +57,17 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
+    /// <summary>The batch of ten rows is split into halves, and the lease is lost after the first half is enqueued.</summary>
+    [Fact]
+    public async Task NoRequestIsSentAfterTheLeaseIsLost()
+    {
+        int requests = 0;
+        Assert.Null(await SendAsync(_ => ++requests == 1 ? (413, "payload_too_large") : (201, ""), () => requests < 2));
+        Assert.Equal(2, requests);
+        Assert.Equal([1, 2, 3, 4, 5], _rows.Where(row => row.IsEnqueued).Select(row => row.Id));
+        Assert.All(_rows, row => Assert.Null(row.RejectionReason));
+    }
+
     /// <summary>
     /// A job's <c>ref</c> is a name by which other jobs in the same request can depend on it. Outbox rows share a request only by
     /// coincidence, so one row's job must not be able to depend on another's.
@@ -66,6 +77,8 @@ public sealed class RowSenderTests
     [InlineData("""{"payload":0,"\u0072ef":"a"}""")]
     [InlineData("""{"payload":0,"dependsOn":["#a"]}""")]
     [InlineData("""{"dependsOn":["0123",["x"],"\u0023a"],"payload":0}""")]
+    [InlineData("""{"payload":0,"depends\u004fn":["#a"]}""")]
+    [InlineData("""{"ref":null,"dependsOn":[],"dependsOn":["#a"]}""")]
     [InlineData("""{"payload":0,"unique":{"key":"k"},"ref":"a"}""")]
     public void ARowWithARefIsRejectedBeforeItIsBatched(string job) =>
         Assert.Contains("ref", new OutboxRow(1, "1", "mail", job).RejectionReason, StringComparison.Ordinal);
@@ -85,13 +98,17 @@ public sealed class RowSenderTests
         );
     }
 
-    private async Task<RaftQueueException?> SendAsync(Func<List<int>, (int Status, string Code)> respond)
+    private async Task<RaftQueueException?> SendAsync(
+        Func<List<int>, (int Status, string Code)> respond,
+        Func<bool>? holdsLease = null
+    )
     {
         using var cluster = new FakeCluster(respond);
         using var client = new RaftQueueClient(
             new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster }
         );
-        return await new RowSender(client).TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);
+        var sender = new RowSender(client, () => Task.FromResult(holdsLease?.Invoke() ?? true));
+        return await sender.TrySendAsync(_rows, CancellationToken.None, CancellationToken.None);
     }
 
     /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>

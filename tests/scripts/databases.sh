@@ -1,6 +1,7 @@
 # Source this after suite.sh. Runs a private instance of Debian's PostgreSQL or MariaDB on loopback, with its data under $scratch.
 # A script that calls start_database must stop $database_pid in its clean_up.
 database_pid=""
+pgbouncer_pid=""
 
 launch_database() { # launch_database postgres|mysql PORT
   local user="$1" data="$scratch/$1" as=()
@@ -20,11 +21,11 @@ launch_database() { # launch_database postgres|mysql PORT
   database_pid=$!
 }
 
-sql() { # sql postgres|mysql PORT STATEMENTS
+sql() { # sql postgres|mysql PORT [STATEMENTS]: without STATEMENTS, executes each line of standard input as it arrives
   if [ "$1" = postgres ]; then
-    psql -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" -c "$3"
+    psql -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" ${3:+-c "$3"}
   else
-    mariadb --no-defaults -N -h 127.0.0.1 -P "$2" -u root -D test -e "$3"
+    mariadb --no-defaults -N -h 127.0.0.1 -P "$2" -u root -D test ${3:+-e "$3"}
   fi
 }
 
@@ -41,4 +42,27 @@ start_database() { # start_database postgres|mysql PORT
   [ "$(id -u)" -ne 0 ] || chown "$1" "$scratch/$1"
   launch_database "$@"
   await 60 database_responds "$@"
+}
+
+# Runs PgBouncer in transaction mode in front of PostgreSQL. All clients of the database "single" share one server connection.
+# A script that calls this function must stop $pgbouncer_pid in its clean_up.
+start_pgbouncer() { # start_pgbouncer PORT DATABASE-PORT
+  local as=()
+  [ "$(id -u)" -ne 0 ] || as=(setpriv --reuid postgres --regid postgres --init-groups)
+  cat >"$scratch/pgbouncer.ini" <<END
+[databases]
+postgres = host=127.0.0.1 port=$2 user=shop
+single = host=127.0.0.1 port=$2 user=shop dbname=postgres pool_size=1
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = $1
+unix_socket_dir =
+auth_type = any
+pool_mode = transaction
+server_round_robin = 1
+server_login_retry = 0.2
+END
+  "${as[@]}" /usr/sbin/pgbouncer "$scratch/pgbouncer.ini" >"$scratch/pgbouncer.log" 2>&1 &
+  pgbouncer_pid=$!
+  await 20 sql postgres "$1" "select 1" >"$scratch/sql.log" 2>&1
 }

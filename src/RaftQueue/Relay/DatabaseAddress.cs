@@ -30,8 +30,9 @@ internal static partial class DatabaseAddress
             throw InvalidAddress();
         return uri.Scheme switch
         {
+            // The relay has no session state to reset, and behind a pooler, DISCARD ALL would reset another client's session.
             "postgres" or "postgresql" => NpgsqlDataSource.Create(
-                Fill(new NpgsqlConnectionStringBuilder(), uri, "Host", "Username")
+                Fill(new NpgsqlConnectionStringBuilder { NoResetOnClose = true }, uri, "Host", "Username")
             ),
             "mysql" or "mariadb" => new MySqlDataSource(
                 Fill(new MySqlConnectionStringBuilder(), uri, "Server", "User ID").ConnectionString

@@ -1,38 +1,41 @@
 #!/usr/bin/env bash
 # Checks that an order and its job are committed atomically. A shop writes orders with their jobs to PostgreSQL, then to MariaDB,
 # and rolls some back, while the relays, the cluster's leader and the database are killed in turn with kill -9. Afterwards, orders
-# and jobs must match exactly. Finally it prints the relay's overhead over a loop that deletes the rows and then enqueues them.
+# and jobs must match exactly. The shop and its relay reach PostgreSQL through PgBouncer in transaction mode.
 #
-# Options: --minutes N per database (default: 12 seconds), --only postgres|mysql.
-# Needs the Debian packages postgresql and mariadb-server. Ends with "N passed, N failed".
+# Options: --minutes N per database (default: 12 seconds), --only postgres|mysql, and --measure ROWS, which prints the relay's
+# overhead over a loop that deletes the rows and then enqueues them.
+# Needs the Debian packages postgresql, pgbouncer and mariadb-server. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh
 seconds=12
-rows=20000
+rows=0
 kinds="postgres mysql"
 while [ $# -gt 1 ]; do
   case "$1" in
-    --minutes)
-      seconds=$(($2 * 60))
-      rows=100000
-      ;;
+    --minutes) seconds=$(($2 * 60)) ;;
+    --measure) rows="$2" ;;
     --only) kinds="$2" ;;
   esac
   shift 2
 done
 port="${RAFTQUEUE_OUTBOX_PORT:-18801}"
 dbport=$((port + 9))
+poolport=$((port + 8))
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
-rq=src/RaftQueue/bin/Release/net10.0/raftqueue
+rq="$scratch/bin/raftqueue"
 shop=tests/integration/outbox/bin/Release/net10.0/RaftQueue.Orders
 dev_pid=""
 relay1=""
 relay2=""
 
 clean_up() {
-  for pid in $relay1 $relay2 $dev_pid $database_pid; do stop_process "$pid"; done
-  relay1="" relay2="" dev_pid="" database_pid=""
+  for pid in $relay1 $relay2 $dev_pid $pgbouncer_pid $database_pid; do
+    kill -CONT "$pid" 2>/dev/null # a suspended relay cannot handle SIGTERM
+    stop_process "$pid"
+  done
+  relay1="" relay2="" dev_pid="" pgbouncer_pid="" database_pid=""
 }
 
 on_failure() { tail -n 15 "$scratch/output" "$scratch"/relay?.log; }
@@ -61,14 +64,20 @@ kill_leader() {
   [ -z "$node" ] || kill -9 "$(grep "^node $node  process [0-9]*$" "$scratch/dev.log" | tail -1 | awk '{ print $4 }')" 2>/dev/null
 }
 
+age_lease() { # age_lease SECONDS: has the same effect on the relay lease as waiting that long
+  sql "$kind" "$dbport" "update raftqueue_outbox_lease set expires_at = expires_at - interval '$1' second"
+}
+
+# The lease is expired after a relay is killed, so that a relay is always at work. If the surviving relay held the lease, both may
+# then send the same rows.
 kill_in_turn() { # kill_in_turn PID: kills the relays, the leader and the database in turn until process PID exits
   local turn=0
   while sleep 1.5 && kill -0 "$1" 2>/dev/null; do
     case $((turn++ % 4)) in
-      0) kill_hard "$relay1" && true; start_relay1 ;;
+      0) kill_hard "$relay1"; age_lease 10; start_relay1 ;;
       1) kill_leader ;;
       2) kill_hard "$database_pid"; start_database "$kind" "$dbport" ;;
-      3) kill_hard "$relay2"; start_relay2 ;;
+      3) kill_hard "$relay2"; age_lease 10; start_relay2 ;;
     esac
   done
   echo "        $turn processes were killed"
@@ -84,6 +93,10 @@ insert() { # insert QUEUE NUMBER: inserts NUMBER jobs in one transaction
 
 logged() { [ "$(grep -c "$2" "$scratch/relay1.log")" -eq "$1" ]; } # logged TIMES TEXT
 
+is_on_standby() { tail -1 "$scratch/relay1.log" | grep -q "on standby"; }
+
+rows_are_locked() { query_returns 0 "select count(*) from (select id from raftqueue_outbox for update skip locked) free"; }
+
 full_queue_blocks_only_itself() {
   "$rq" queues set small --max-jobs 3 >"$scratch/output" && insert small 10 && insert other 2
   await 20 has_jobs other 2 && await 20 has_jobs small 3 && "$rq" queues set small --max-jobs 99 >"$scratch/output" &&
@@ -96,12 +109,57 @@ no_job_is_duplicated() {
   insert once 9
   sql "$kind" "$dbport" "begin; select id from raftqueue_outbox for update; select $sleep(60)" >"$scratch/output" 2>&1 &
   local holder=$!
-  sleep 1
+  await 20 rows_are_locked
   start_relay1
   await 20 has_jobs once 9 || return 1
   kill_hard "$database_pid"
   wait "$holder"
   start_database "$kind" "$dbport" && await 20 query_returns 0 "select count(*) from raftqueue_outbox" && has_jobs once 9
+}
+
+# A database that fails over to a lagging replica assigns ids again. Here, a row is replaced while the relay waits to delete it.
+reused_id_is_not_deleted() {
+  stop_process "$relay1"
+  insert former 2
+  {
+    echo "begin; select id from raftqueue_outbox for update;"
+    await 20 has_jobs former 2
+    echo "update raftqueue_outbox set job_key = default, queue = 'reused'; commit;"
+  } | sql "$kind" "$dbport" >"$scratch/output" 2>&1 &
+  local holder=$!
+  await 20 rows_are_locked
+  start_relay1
+  wait "$holder" && await 20 has_jobs reused 2
+}
+
+payloads() { "$rq" jobs "$1" --limit 1000 --json | grep -o '"payload":[0-9]*' | cut -d: -f2; } # payloads QUEUE
+
+# Jobs with their own unique key are sent one at a time, so the relay is usually suspended with rows that it has yet to send.
+suspended_relay_is_replaced() {
+  local i values=""
+  for i in $(seq 100); do values+=", ('slow', '{\"payload\":$i,\"unique\":{\"key\":\"$i\"}}')"; done
+  sql "$kind" "$dbport" "insert into raftqueue_outbox (queue, job) values ${values#, }"
+  sleep 0.25
+  kill -STOP "$relay1"
+  sql "$kind" "$dbport" "insert into raftqueue_outbox (queue, job) values ('slow', '{\"payload\":101}')"
+  start_relay2
+  age_lease 8
+  await 30 query_returns 0 "select count(*) from raftqueue_outbox"
+  local drained=$?
+  kill -CONT "$relay1"
+  [ "$drained" -eq 0 ] && await 20 is_on_standby && [ "$(payloads slow)" = "$(seq 101)" ]
+}
+
+session_state() { # prints the state of the one server connection behind PgBouncer's database "single"
+  psql -qAt "postgres://shop@127.0.0.1:$poolport/single" -c "
+    select name, setting from pg_settings union all select locktype, mode from pg_locks where locktype = 'advisory'
+    union all select name, statement from pg_prepared_statements union all select 'listen', pg_listening_channels()"
+}
+
+pooled_connection_is_unchanged() {
+  session_state >"$scratch/session" && insert pooled 2 &&
+    capture timeout 60 "$rq" relay "postgres://shop@127.0.0.1:$poolport/single" --drain && has_jobs pooled 2 &&
+    session_state | capture diff "$scratch/session" -
 }
 
 outage_is_logged_once() {
@@ -112,17 +170,19 @@ outage_is_logged_once() {
   logged 1 "The database cannot be used" && logged 1 "The database can be used again" && logged 0 s3cret
 }
 
-for project in src/RaftQueue tests/integration/outbox; do
-  dotnet build -c Release -v q -nologo "$project" >"$scratch/build.log" 2>&1 || abort "$project builds" "$scratch/build.log"
-done
+publish "$scratch/bin"
+dotnet build -c Release -v q -nologo tests/integration/outbox >"$scratch/build.log" 2>&1 ||
+  abort "the shop builds" "$scratch/build.log"
 for kind in $kinds; do
   echo "== $kind"
   if [ "$kind" = postgres ]; then
     sleep=pg_sleep
+    now="now()"
     url="postgres://shop:s3cret@127.0.0.1:$dbport/postgres"
-    connection="Host=127.0.0.1;Port=$dbport;Username=shop;Database=postgres"
+    connection="Host=127.0.0.1;Port=$poolport;Username=shop;Database=postgres;No Reset On Close=true"
   else
     sleep=sleep
+    now="utc_timestamp(6)"
     url="mysql://shop:s3cret@127.0.0.1:$dbport/test"
     connection="Server=127.0.0.1;Port=$dbport;User ID=shop;Password=s3cret;Database=test"
   fi
@@ -135,11 +195,16 @@ for kind in $kinds; do
   await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
   rm -f "$scratch"/relay?.log
 
+  if [ "$kind" = postgres ]; then
+    start_pgbouncer "$poolport" "$dbport" || abort "PgBouncer starts" "$scratch/pgbouncer.log"
+    check "a relay leaves no state in a connection that it shares through PgBouncer" pooled_connection_is_unchanged
+  fi
   start_relay1
   check "a full queue does not block other queues" full_queue_blocks_only_itself
   check "the relay waits out a database outage and logs it once" outage_is_logged_once
   check "no job is duplicated if the database is killed before the rows are deleted" no_job_is_duplicated
-  start_relay2
+  check "a row that reuses the id of a relayed row is not lost" reused_id_is_not_deleted
+  check "a suspended relay is replaced, and duplicates or reorders nothing when it resumes" suspended_relay_is_replaced
   "$shop" write "$connection" "$RAFTQUEUE_SERVER" "$seconds" &
   writer=$!
   kill_in_turn "$writer"
@@ -149,8 +214,12 @@ for kind in $kinds; do
   check "orders and jobs match exactly" test "${PIPESTATUS[0]}" -eq 0
   for pid in "$relay1" "$relay2"; do check "a relay stops on SIGTERM" stop_process "$pid"; done
   relay1="" relay2=""
-  check "a relay with --drain exits when the outbox is empty" capture timeout 60 "$rq" relay "$url" --drain
-  "$shop" measure "$connection" "$RAFTQUEUE_SERVER" "$rows"
+  check "a stopped relay has released its lease" \
+    query_returns 0 "select count(*) from raftqueue_outbox_lease where expires_at > $now"
+  age_lease -3600
+  check "a relay with --drain exits when the outbox is empty, even on standby" capture timeout 60 "$rq" relay "$url" --drain
+  age_lease 3600
+  [ "$rows" -eq 0 ] || "$shop" measure "$connection" "$RAFTQUEUE_SERVER" "$rows"
   clean_up
 done
 finish

@@ -1,0 +1,87 @@
+using System.Data.Common;
+using System.Diagnostics;
+
+namespace RaftQueue.Outbox;
+
+/// <summary>
+/// The lease that makes one relay the active one. It is the single row of <c>raftqueue_outbox_lease</c>, and it expires by the
+/// database's clock. Relays can still overlap for one request per queue, which the cluster deduplicates.
+/// </summary>
+/// <param name="holder">Identifies the relay. It must differ between any two relays.</param>
+internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, string holder) : IDisposable
+{
+    public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(2);
+
+    private const int DurationSeconds = 10;
+
+    /// <summary>Serializes the use of the connection, because the lease is checked for several queues concurrently.</summary>
+    private readonly SemaphoreSlim _gate = new(1);
+    private readonly string _expiry = $"{dialect.Now} + interval '{DurationSeconds}' second";
+    private long _renewedAt;
+
+    public void Dispose() => _gate.Dispose();
+
+    /// <summary>
+    /// Acquires the lease unless another relay holds it. Rows that were read before this call must be discarded, because another
+    /// relay may have handled them.
+    /// </summary>
+    public async Task<bool> TryAcquireAsync(CancellationToken cancellationToken)
+    {
+        _renewedAt = Stopwatch.GetTimestamp();
+        string takeOver =
+            $"update raftqueue_outbox_lease set holder = @holder, expires_at = {_expiry} "
+            + $"where id = 1 and (holder = @holder or expires_at <= {dialect.Now})";
+        // The schema does not insert the row, because schema dumps and test cleanups would omit or delete it.
+        string create =
+            $"{dialect.InsertIfAbsent} into raftqueue_outbox_lease (id, holder, expires_at) "
+            + $"values (1, @holder, {_expiry}) {dialect.OnConflict}";
+        return await TryWriteAsync(takeOver, cancellationToken).ConfigureAwait(false)
+            || await TryWriteAsync(create, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns whether no other relay has acquired the lease since this one did, and renews the lease if that is due. Every call
+    /// queries the database, because the local clock does not advance while the machine is suspended. Thread-safe.
+    /// </summary>
+    public async Task<bool> TryKeepAsync(CancellationToken cancellationToken)
+    {
+        const string IsOurs = "id = 1 and holder = @holder";
+        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (Stopwatch.GetElapsedTime(_renewedAt) < RenewalInterval)
+            {
+                await using DbCommand command = Command($"select 1 from raftqueue_outbox_lease where {IsOurs}");
+                return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
+            }
+
+            _renewedAt = Stopwatch.GetTimestamp();
+            string renew = $"update raftqueue_outbox_lease set expires_at = {_expiry} where {IsOurs}";
+            return await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>Expires the lease if this relay holds it, so that another relay can take over immediately.</summary>
+    public Task ReleaseAsync(CancellationToken cancellationToken) =>
+        TryWriteAsync(
+            $"update raftqueue_outbox_lease set expires_at = {dialect.Now} where id = 1 and holder = @holder",
+            cancellationToken
+        );
+
+    private async Task<bool> TryWriteAsync(string text, CancellationToken cancellationToken)
+    {
+        await using DbCommand command = Command(text);
+        return await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false) == 1;
+    }
+
+    private DbCommand Command(string text)
+    {
+        DbCommand command = connection.CreateCommand(text);
+        command.AddParameter("@holder", holder);
+        return command;
+    }
+}

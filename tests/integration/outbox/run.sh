@@ -95,6 +95,10 @@ logged() { [ "$(grep -c "$2" "$scratch/relay1.log")" -eq "$1" ]; } # logged TIME
 
 is_on_standby() { tail -1 "$scratch/relay1.log" | grep -q "on standby"; }
 
+valid_leases() { query_returns "$1" "select count(*) from raftqueue_outbox_lease where expires_at > $now"; } # valid_leases NUMBER
+
+lease_is_renewed() { age_lease 10 && await 20 valid_leases 1; }
+
 rows_are_locked() { query_returns 0 "select count(*) from (select id from raftqueue_outbox for update skip locked) free"; }
 
 full_queue_blocks_only_itself() {
@@ -201,6 +205,7 @@ for kind in $kinds; do
   fi
   start_relay1
   check "a full queue does not block other queues" full_queue_blocks_only_itself
+  check "the active relay renews its lease" lease_is_renewed
   check "the relay waits out a database outage and logs it once" outage_is_logged_once
   check "no job is duplicated if the database is killed before the rows are deleted" no_job_is_duplicated
   check "a row that reuses the id of a relayed row is not lost" reused_id_is_not_deleted
@@ -214,8 +219,7 @@ for kind in $kinds; do
   check "orders and jobs match exactly" test "${PIPESTATUS[0]}" -eq 0
   for pid in "$relay1" "$relay2"; do check "a relay stops on SIGTERM" stop_process "$pid"; done
   relay1="" relay2=""
-  check "a stopped relay has released its lease" \
-    query_returns 0 "select count(*) from raftqueue_outbox_lease where expires_at > $now"
+  check "a stopped relay has released its lease" valid_leases 0
   age_lease -3600
   check "a relay with --drain exits when the outbox is empty, even on standby" capture timeout 60 "$rq" relay "$url" --drain
   age_lease 3600

@@ -7,7 +7,18 @@ namespace RaftQueue.Faktory;
 /// <summary>Fails a command with an error message that is returned to the client.</summary>
 internal sealed class FaktoryException(string message) : Exception(message)
 {
-    public const string NoLeader = "the cluster currently has no leader; retry the command";
+    private const string NoLeader = "the cluster currently has no leader; retry the command";
+    private const string Stopping = "this node is stopping; retry the command on another node";
+    private const string Unknown = "the outcome of the command is unknown; retry it";
+
+    /// <summary>Returns the error for a read without a result.</summary>
+    public static FaktoryException Of(in ReadOutcome read, bool isStopping) =>
+        new(
+            isStopping ? Stopping
+            : read.LacksState ? "this node has no state yet; retry the command on another node"
+            : read.IsBehind ? "this node lags behind the leader; retry the command on another node"
+            : NoLeader
+        );
 
     public static void ThrowIfFailed(in CommandOutcome outcome)
     {
@@ -22,14 +33,41 @@ internal sealed class FaktoryException(string message) : Exception(message)
         outcome switch
         {
             { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } => null,
-            { Kind: OutcomeKind.NotApplied, Reason: NotAppliedReason.TooLarge } =>
-                "the command is too large; push fewer jobs at a time",
-            { Kind: OutcomeKind.NotApplied } => NoLeader,
-            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } =>
-                "the outcome of the command is unknown; retry it",
-            { Code: ResultCode.QueueFull or ResultCode.BatchTooLarge } => "the queue is full",
-            { Code: ResultCode.TooManyQueues } => "the maximum number of queues has been reached",
-            _ when RetryingRequests.IsTransientFailure(outcome) => "the cluster is at capacity; nothing was applied",
+            { Kind: OutcomeKind.NotApplied } => ErrorOf(outcome.Reason),
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => Unknown,
+            _ => ErrorOf(outcome.Code),
+        };
+
+    /// <summary>Returns the error message for an ACK or FAIL, or null if it took effect or the lease is lost.</summary>
+    public static string? ErrorOf(in TokenResult result) =>
+        result switch
+        {
+            { State: TokenState.Ok or TokenState.LeaseLost } => null,
+            { State: TokenState.Unknown } => Unknown,
+            { Reason: not NotAppliedReason.None } => ErrorOf(result.Reason),
+            _ => ErrorOf(result.Refusal),
+        };
+
+    private static string ErrorOf(NotAppliedReason reason) =>
+        reason switch
+        {
+            NotAppliedReason.NoLeader => NoLeader,
+            NotAppliedReason.Stopping => Stopping,
+            NotAppliedReason.TooLarge => "the command is too large; push fewer jobs at a time",
+            NotAppliedReason.DiskFull => "the leader's disk is full; nothing was applied",
+            NotAppliedReason.Removed => "this node was removed from the cluster; retry the command on another node",
+            NotAppliedReason.CannotRespond =>
+                "this node has no state yet, or its disk is full or stalled; retry the command on another node",
+            _ => "the cluster is overloaded; retry the command",
+        };
+
+    private static string ErrorOf(ResultCode code) =>
+        code switch
+        {
+            ResultCode.QueueFull or ResultCode.BatchTooLarge => "the queue is full",
+            ResultCode.TooManyQueues => "the maximum number of queues has been reached",
+            ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull =>
+                "the cluster is at capacity; nothing was applied",
             _ => "the cluster rejected the command as invalid; nothing was applied",
         };
 }

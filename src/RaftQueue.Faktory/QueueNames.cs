@@ -25,15 +25,19 @@ internal static class QueueNames
             : throw new FaktoryException("queue names must consist of 1 to 128 characters from A-Z, a-z, 0-9 and . _ : -");
     }
 
-    /// <summary>Visits all queues, using this node's local state.</summary>
-    public static async Task ReadAllAsync(QueueService queues, Caller caller, Visit visit)
+    /// <summary>Visits all queues, including the effects of every command that completed on any node.</summary>
+    public static async Task ReadAllAsync(RetryingRequests requests, Caller caller, Visit visit)
     {
         string after = "";
         for (bool hasMore = true; hasMore; )
         {
-            ReadOutcome[] reads = await queues.ListAsync(caller, ReadConsistency.Stale, Encoding.UTF8.GetBytes(after), PageRows);
-            if (Array.Exists(reads, static read => !read.Decided))
-                throw new FaktoryException("this node has no state yet");
+            byte[] cursor = Encoding.UTF8.GetBytes(after);
+            ReadOutcome[] reads = await requests.ReadAllAsync(
+                () => requests.Services.Queues.ListAsync(caller, ReadConsistency.Linearizable, cursor, PageRows),
+                CancellationToken.None
+            );
+            if (Array.FindIndex(reads, static read => !read.Decided) is >= 0 and var failed)
+                throw FaktoryException.Of(reads[failed], requests.IsStopping);
             (IReadOnlyList<NamedRows.Row> rows, hasMore) = NamedRows.Merge(reads, PageRows);
             foreach (NamedRows.Row row in rows)
             {

@@ -11,6 +11,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public LeaseService Leases { get; } = new(node);
 
+    public LeaseSearch LeaseSearch { get; } = new(node);
+
     public QueueService Queues { get; } = new(node);
 
     public DependencyService Dependencies { get; } = new(node);

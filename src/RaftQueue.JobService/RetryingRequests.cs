@@ -59,23 +59,24 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
         return new ShardOutcomes(outcomes);
     }
 
-    /// <summary>
-    /// Waits until this node's state includes every command that completed before the call. Returns false if a shard has no
-    /// leader.
-    /// </summary>
-    public async Task<bool> TryCatchUpAsync(Caller caller, CancellationToken aborted)
-    {
-        for (int i = 0; i < services.ShardCount; i++)
-        {
-            var shard = new ShardId((ushort)i);
-            ReadOutcome read = await ReadAsync(() => services.Lists.CatchUpAsync(shard, ReadConsistency.Linearizable), aborted)
-                .ConfigureAwait(false);
-            if (!read.Decided)
-                return false;
-        }
+    /// <summary>Whether the node is stopping, in which case requests are not retried.</summary>
+    public bool IsStopping => stopping.IsCancellationRequested;
 
-        return true;
-    }
+    /// <summary>Retries <see cref="LeaseSearch.FindAsync"/> until it has a definite result.</summary>
+    public Task<FoundLease> FindLeaseAsync(Caller caller, LeaseQuery query, CancellationToken aborted) =>
+        RetryAsync(
+            () => new ValueTask<FoundLease>(services.LeaseSearch.FindAsync(caller, query)),
+            static found => found.FailedRead is null,
+            aborted
+        );
+
+    /// <summary>Retries a read of several shards until all its results are definite.</summary>
+    public Task<ReadOutcome[]> ReadAllAsync(Func<Task<ReadOutcome[]>> read, CancellationToken aborted) =>
+        RetryAsync(
+            () => new ValueTask<ReadOutcome[]>(read()),
+            static outcomes => Array.TrueForAll(outcomes, static outcome => outcome.Decided),
+            aborted
+        );
 
     /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
     public async Task<IReadOnlyList<TokenResult>> FinishAsync(

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Faktory.Tests.Support;
-using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests;
 
@@ -21,15 +20,14 @@ public sealed class ClusterTests
         using FaktoryClient second = await FaktoryClient.ConnectAsync(nodes.Address(2), "w1");
         Assert.Equal("+OK", await second.RequestAsync("""ACK {"jid":"move-0000"}"""));
         Assert.Equal("+OK", await second.RequestAsync("""FAIL {"jid":"move-0001","message":"boom"}"""));
-        await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "1" && await SizeAsync("Retries") == "1");
+        Assert.Equal(("1", "1"), (await SizeAsync("Busy"), await SizeAsync("Retries")));
 
         await nodes.StopAsync(1);
         await nodes.StartAsync(1);
         using FaktoryClient again = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
         Assert.Equal("+OK", await again.RequestAsync("""ACK {"jid":"move-0002"}"""));
-        await Eventually.TrueAsync(async () => await SizeAsync("Busy") == "0");
+        Assert.Equal("0", await SizeAsync("Busy"));
 
-        // Callers poll this value, because Faktory's INFO command reads the node's own state, which may lag behind the leader's.
         async Task<string> SizeAsync(string task) =>
             JsonNode.Parse((await second.RequestAsync("INFO"))!)!["faktory"]!["tasks"]![task]!["size"]!.ToString();
     }
@@ -81,10 +79,14 @@ public sealed class ClusterTests
         using FaktoryClient other = await FaktoryClient.ConnectAsync(nodes.Address(1), "w1");
         Task<string?> pushed = other.RequestAsync("""PUSH {"jid":"hold-0002","jobtype":"t","args":[]}""");
         Task<string?> finished = client.RequestAsync("""ACK {"jid":"hold-0001"}""");
+        using FaktoryClient monitor = await FaktoryClient.ConnectAsync(nodes.Address(1));
+        Task<string?> information = monitor.RequestAsync("INFO");
         await Task.Delay(4000);
         Assert.False(pushed.IsCompleted || finished.IsCompleted);
+        Assert.False(information.IsCompleted, "A node without a leader cannot know that its counts are current.");
         await nodes.StartAsync(2);
         Assert.Equal(("+OK", "+OK"), (await pushed, await finished));
+        Assert.StartsWith("{", await information, StringComparison.Ordinal);
         Assert.Equal("hold-0002", (await client.FetchSoonAsync())["jid"]!.GetValue<string>());
     }
 }

@@ -68,7 +68,7 @@ internal static class FetchHandler
 
         if (context.FrontEnd.Requests.Services.Leases.RevokeIfAbandoned(context.Caller, leased, context.Aborted))
             return Reply.Null;
-        context.FrontEnd.Leased.Add(job, context.Worker);
+        context.FrontEnd.Leased.Add(job);
         return Reply.Json(job.Json.Span);
     }
 

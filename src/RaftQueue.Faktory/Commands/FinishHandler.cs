@@ -31,8 +31,8 @@ internal static class FinishHandler
         if (await context.FrontEnd.Leased.FindAsync(context.Caller, jid, context.Worker) is not { } token)
             return;
         TokenResult result = await context.FrontEnd.FinishAsync(context.Caller, verb, token, error);
-        if (result.State is TokenState.NotApplied or TokenState.Unknown)
-            throw new FaktoryException(FaktoryException.NoLeader);
+        if (FaktoryException.ErrorOf(result) is { } failure)
+            throw new FaktoryException(failure);
         context.FrontEnd.Leased.Remove(jid);
     }
 

@@ -8,9 +8,7 @@ using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Faktory.Commands;
 
-/// <summary>
-/// Implements the Faktory INFO command, which returns queue and server statistics from this node's local state.
-/// </summary>
+/// <summary>Implements the Faktory INFO command, which returns the statistics of the cluster's queues and of this node.</summary>
 internal static class InfoHandler
 {
     public static async Task<ReadOnlyMemory<byte>> RunAsync(CommandContext context)
@@ -20,7 +18,7 @@ internal static class InfoHandler
         long retrying = 0,
             failed = 0,
             succeeded = 0;
-        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
+        await QueueNames.ReadAllAsync(context.FrontEnd.Requests, context.Caller, (scoped in QueueView queue) =>
         {
             queues[Encoding.ASCII.GetString(queue.Name)] = queue.CountOf(JobState.Ready);
             for (int i = 0; i < states.Length; i++)

@@ -19,10 +19,8 @@ internal static class QueueCommands
         if (words[0] == "LATENCY")
             return await GetLatencyAsync(context, names);
         if (names.Contains("*"))
-            await QueueNames.ReadAllAsync(
-                context.FrontEnd.Requests.Services.Queues,
-                context.Caller,
-                (scoped in QueueView queue) => names.Add(Encoding.ASCII.GetString(queue.Name))
+            await QueueNames.ReadAllAsync(context.FrontEnd.Requests, context.Caller, (scoped in QueueView queue) =>
+                names.Add(Encoding.ASCII.GetString(queue.Name))
             );
         names.Remove("*");
         foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray())
@@ -63,7 +61,7 @@ internal static class QueueCommands
         var latencies = new SortedDictionary<string, double>(StringComparer.Ordinal);
         foreach (string name in names.Where(static name => name != "*"))
             latencies[name] = 0;
-        await QueueNames.ReadAllAsync(context.FrontEnd.Requests.Services.Queues, context.Caller, (scoped in QueueView queue) =>
+        await QueueNames.ReadAllAsync(context.FrontEnd.Requests, context.Caller, (scoped in QueueView queue) =>
         {
             string name = Encoding.ASCII.GetString(queue.Name);
             if (names.Contains("*") || names.Contains(name))

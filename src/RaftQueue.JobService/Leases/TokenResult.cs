@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
@@ -16,4 +17,8 @@ public readonly record struct TokenResult(
     bool CancelRequested = false,
     IReadOnlyList<string?>? FollowUps = null,
     int? Refused = null
-);
+)
+{
+    /// <summary>Why the command was rejected before it reached the log, if it was.</summary>
+    public NotAppliedReason Reason { get; init; }
+}

@@ -90,7 +90,9 @@ public sealed class TokenResults
         {
             if (batch.TokenShards[i] != outcome.Shard)
                 continue;
-            _tokens[i] = shared is { } state ? new TokenResult(state, outcome.Code) : ReadRow(ref result.Body);
+            _tokens[i] = shared is { } state
+                ? new TokenResult(state, outcome.Code) { Reason = outcome.Reason }
+                : ReadRow(ref result.Body);
         }
     }
 

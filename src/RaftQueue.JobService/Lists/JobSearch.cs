@@ -114,7 +114,7 @@ internal sealed class JobSearch(Node node) : IDisposable
         }
     }
 
-    private sealed record ScanStep(byte[] Filter, ListedJob After, ListedJob Before, long From)
+    internal sealed record ScanStep(byte[] Filter, ListedJob After, ListedJob Before, long From)
     {
         public bool Run(JobStore store, PooledBuffer into)
         {

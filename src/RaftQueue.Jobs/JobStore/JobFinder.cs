@@ -78,6 +78,29 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return true;
     }
 
+    /// <summary>
+    /// Writes the fence of a job's last lease, followed by the job's content or nil. Returns false, and writes nothing, unless
+    /// the job exists, <paramref name="worker"/> was granted that lease, and the lease is active or, if
+    /// <paramref name="isExpired"/> is true, has expired without its token becoming invalid.
+    /// </summary>
+    public bool TryWriteLease(in JobId id, ReadOnlySpan<byte> worker, bool isExpired, in MessagePackWriter writer)
+    {
+        _pages.BeginStep();
+        if (!_state.TryFind(id, out JobRecord job))
+            return false;
+        bool isInState = isExpired
+            ? job is { LastEnd: LeaseEnd.Expiry, State: JobState.Scheduled or JobState.Ready or JobState.Dead }
+            : job.State == JobState.Leased;
+        if (!isInState)
+            return false;
+        _jobs.Run.Load(job.Run);
+        if (!_jobs.Run.LastWorker.SequenceEqual(worker))
+            return false;
+        writer.WriteUInt64(job.Fence);
+        writer.WriteRawOrNil(_jobs.Rare(job).Content);
+        return true;
+    }
+
     private long ScanSlots(scoped ref Search search, QueueState? queue, long from)
     {
         long last = Math.Min(from + SlotsPerStep, _jobs.HighWater);

@@ -343,6 +343,10 @@ public sealed partial class JobStore : IDisposable
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer) =>
         _finder.TryWriteListed(filter, id, parts, writer);
 
+    /// <inheritdoc cref="JobFinder.TryWriteLease"/>
+    public bool TryWriteLease(in JobId id, ReadOnlySpan<byte> worker, bool isExpired, in MessagePackWriter writer) =>
+        _finder.TryWriteLease(id, worker, isExpired, writer);
+
     /// <summary>Whether there are messages for other shards, which the leader must deliver.</summary>
     public bool HasMessages => _outbox.HasMessages;
 

@@ -22,6 +22,9 @@ internal sealed class ThreeNodes : IAsyncDisposable
     /// <summary>Returns the Faktory address of a node. Ids range from 1 to 3.</summary>
     public string Address(int id) => _addresses[id - 1];
 
+    /// <summary>Returns the HTTP address of a running node.</summary>
+    public Uri HttpAddress(int id) => _hosts[id - 1]!.Address;
+
     public static async Task<ThreeNodes> StartAsync()
     {
         var nodes = new ThreeNodes();

@@ -72,12 +72,15 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
     {
-        if (!filter.Matches(ReadRare(job, _filteredRare)))
-            return false;
-        if (filter.Worker.IsEmpty)
-            return true;
-        _filteredRun.Load(job.Run);
-        return _filteredRun.LastWorker.SequenceEqual(filter.Worker);
+        // The worker is checked first, because that needs no further read for a job that was never leased.
+        if (!filter.Worker.IsEmpty)
+        {
+            _filteredRun.Load(job.Run);
+            if (!_filteredRun.LastWorker.SequenceEqual(filter.Worker))
+                return false;
+        }
+
+        return filter.Matches(ReadRare(job, _filteredRare));
     }
 
     public void Free(long slot, in JobRecord job)

@@ -12,25 +12,75 @@ namespace RaftQueue.Import;
 internal sealed class Mover(IDatabase redis, Source source, string sourceName, RaftQueueClient client, ImportOptions options)
 {
     private const int BatchJobs = 500;
-    private const int MaxReasons = 10;
+    private const int MaxReasons = 20;
     private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // Sidekiq retains dead jobs for the same time.
 
     private readonly SortedDictionary<string, QueueTally> _tallies = new(StringComparer.Ordinal);
+
+    // The imported schedules, and whether each replaces the run that the source has stored in advance.
+    private readonly Dictionary<(string Queue, string Id), bool> _schedules = [];
     private long _seen;
     private long _total;
 
-    public async Task<IReadOnlyDictionary<string, QueueTally>> RunAsync()
+    public async Task<ImportReport> RunAsync()
     {
-        IEnumerable<RedisCollection> collections = (await source.FindCollectionsAsync().ConfigureAwait(false)).Where(collection =>
-            collection.Queue is null || IsWanted(collection.Queue)
-        );
+        List<UnreadData> unread = [.. await source.FindUnreadAsync().ConfigureAwait(false)];
+        // Settings come first, so that no worker can lease a job of a paused or limited queue too early.
+        foreach (SourceQueue queue in (await source.FindQueuesAsync().ConfigureAwait(false)).Where(one => IsWanted(one.Name)))
+            await ApplySettingsAsync(queue, unread).ConfigureAwait(false);
+        IEnumerable<RedisCollection> collections = await WantedCollectionsAsync().ConfigureAwait(false);
         var found = new List<(RedisCollection Place, long Length)>();
         foreach (RedisCollection collection in collections)
             found.Add((collection, await LengthAsync(collection).ConfigureAwait(false)));
         _total = found.Sum(static one => one.Length);
         foreach ((RedisCollection collection, long length) in found)
             await MoveAsync(collection, length).ConfigureAwait(false);
-        return _tallies;
+        return new ImportReport(_tallies, unread);
+    }
+
+    /// <summary>Returns whether the first batch of any collection holds a job of this source that the options select.</summary>
+    public async Task<bool> HasJobsAsync()
+    {
+        foreach (RedisCollection collection in await WantedCollectionsAsync().ConfigureAwait(false))
+        {
+            IReadOnlyList<Entry> entries = await ReadAsync(collection, 0, BatchJobs, counter: null).ConfigureAwait(false);
+            IReadOnlyList<SourceJob> jobs = await source.ReadAsync(collection, entries).ConfigureAwait(false);
+            if (
+                jobs.Any(job =>
+                    job.IsJob && IsWanted(job.Queue) && job.SkipReason is not (SourceValues.NotUnderstood or SourceValues.NoData)
+                )
+            )
+                return true;
+        }
+
+        return false;
+    }
+
+    private async Task<IEnumerable<RedisCollection>> WantedCollectionsAsync() =>
+        (await source.FindCollectionsAsync().ConfigureAwait(false)).Where(one => one.Queue is null || IsWanted(one.Queue));
+
+    private async Task ApplySettingsAsync(SourceQueue queue, List<UnreadData> unread)
+    {
+        if (queue.IsPaused)
+            TallyOf(queue.Name).IsPaused = true;
+        if (options.DryRun)
+            return;
+        string name = source.MapQueueName(queue.Name);
+        try
+        {
+            if (queue.IsPaused)
+                await client.PauseAsync(name).ConfigureAwait(false);
+            if (queue.Concurrency is not null || queue.Rate is not null)
+                await client
+                    .ChangeQueueAsync(name, new QueueSettings { Concurrency = queue.Concurrency, Rate = queue.Rate })
+                    .ConfigureAwait(false);
+        }
+        catch (RaftQueueException exception) when (exception.Code == "invalid_request")
+        {
+            unread.Add(
+                new UnreadData(queue.Key, $"settings of the queue {queue.Name} that were rejected: {DetailOf(exception)}")
+            );
+        }
     }
 
     /// <summary>
@@ -64,60 +114,95 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         }
     }
 
-    private bool IsWanted(string queue) => options.Queues.Count == 0 || options.Queues.Contains(queue, StringComparer.Ordinal);
+    /// <summary>Returns whether the options select a queue. An entry whose queue is unknown may belong to any.</summary>
+    private bool IsWanted(string queue) =>
+        options.Queues.Count == 0 || queue == SourceJob.UnknownQueue || options.Queues.Contains(queue, StringComparer.Ordinal);
 
-    private QueueTally TallyOf(string queue) =>
-        _tallies.TryGetValue(queue, out QueueTally? tally) ? tally : _tallies[queue] = new QueueTally();
+    private QueueTally TallyOf(string queue)
+    {
+        if (_tallies.TryGetValue(queue, out QueueTally? tally))
+            return tally;
+        string name = queue == SourceJob.UnknownQueue ? queue : source.MapQueueName(queue);
+        return _tallies[queue] = new QueueTally { RenamedTo = name == queue ? null : name };
+    }
 
     /// <summary>Enqueues the jobs of one queue, and adds those that the cluster has stored to <paramref name="moved"/>.</summary>
     private async Task ImportBatchAsync(RedisCollection collection, IGrouping<string, SourceJob> queue, List<SourceJob> moved)
     {
         QueueTally tally = TallyOf(queue.Key);
         tally.HasPriorities |= collection.HasPriorities;
-        foreach (SourceJob job in queue.Where(static job => job.SkipReason is not null))
-            Skip(tally, job, job.SkipReason!);
-        foreach (SourceJob job in queue.Where(static job => job.Schedule is not null))
+        int movedBefore = moved.Count;
+        var jobs = new List<SourceJob>();
+        foreach (SourceJob job in queue)
         {
-            if (!options.DryRun && await TryPutScheduleAsync(job).ConfigureAwait(false) is { } reason)
-            {
-                Skip(tally, job, reason);
-                continue;
-            }
-
-            tally.Schedules++;
-            moved.Add(job);
+            if (job.SkipReason is not null)
+                Skip(tally, job, job.SkipReason);
+            else if (job.Schedule is not null)
+                await ImportScheduleAsync(tally, job, moved).ConfigureAwait(false);
+            else if (job.Job is null)
+                CountDropped(tally, job);
+            else if (job.NextRunOf is null)
+                jobs.Add(job);
+            else if (!_schedules.TryGetValue((job.Queue, job.NextRunOf), out bool isReplaced))
+                Skip(tally, job, "is the next run of a schedule that was not moved"); // The source's schedule ends without it.
+            else if (!isReplaced)
+                jobs.Add(job);
         }
 
-        SourceJob[] jobs = [.. queue.Where(static job => job.Job is not null)];
         if (options.DryRun)
-            Array.ForEach(jobs, job => tally[job.Kind]++);
-        else if (jobs.Length > 0)
-            await EnqueueAsync(tally, jobs, moved).ConfigureAwait(false);
+        {
+            jobs.ForEach(job => tally[job.Kind]++);
+            moved.AddRange(jobs);
+        }
+        else if (jobs.Count > 0)
+        {
+            await EnqueueAsync(tally, [.. jobs], moved).ConfigureAwait(false);
+        }
+
+        foreach (SourceJob job in moved.Skip(movedBefore))
+            CountDropped(tally, job);
     }
 
-    private static void Skip(QueueTally tally, SourceJob job, string reason)
+    private static void Skip(QueueTally tally, SourceJob job, string reason) =>
+        Count(tally.Skipped, job, reason, "has another problem");
+
+    private static void CountDropped(QueueTally tally, SourceJob job) =>
+        job.Dropped.ForEach(property => Count(tally.Dropped, job, property, "other properties"));
+
+    private static void Count(IDictionary<string, AffectedJobs> counts, SourceJob job, string text, string overflowText)
     {
-        // Some reasons for skipping a job include its size and so differ for each job. Cap the number of distinct reasons to keep
-        // the report short.
-        if (tally.Skipped.Count >= MaxReasons && !tally.Skipped.ContainsKey(reason))
-            reason = "has another problem";
-        SkippedJobs others = tally.Skipped.TryGetValue(reason, out SkippedJobs known) ? known : new SkippedJobs(0, job.Id);
-        tally.Skipped[reason] = others with { Count = others.Count + 1 };
+        // Some texts include a job's size or field names and so differ for each job. Cap the number of distinct texts to keep the
+        // report short.
+        if (counts.Count >= MaxReasons && !counts.ContainsKey(text))
+            text = overflowText;
+        AffectedJobs others = counts.TryGetValue(text, out AffectedJobs known) ? known : new AffectedJobs(0, job.Id);
+        counts[text] = others with { Count = others.Count + 1 };
     }
 
-    private async Task<string?> TryPutScheduleAsync(SourceJob job)
+    private async Task ImportScheduleAsync(QueueTally tally, SourceJob job, List<SourceJob> moved)
     {
+        bool replacesNextRun = job.Schedule!.Cron is not null && job.NextRunAt > DateTimeOffset.UtcNow; // a dry run's estimate
         try
         {
-            await client.PutScheduleAsync($"{job.Queue}:{job.Id}", job.Schedule!).ConfigureAwait(false);
-            return null;
+            if (!options.DryRun)
+            {
+                ScheduleInfo stored = await client.PutScheduleAsync($"{job.Queue}:{job.Id}", job.Schedule).ConfigureAwait(false);
+                replacesNextRun = stored.NextRuns is [var first, ..] && first <= job.NextRunAt;
+            }
         }
-        catch (RaftQueueException exception) when (exception.Code == "invalid_request")
+        catch (RaftQueueException exception) when (exception.Code is "invalid_request" or "payload_too_large")
         {
-            return $"belongs to a schedule that was rejected: "
-                + $"{(exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message)}";
+            Skip(tally, job, "is a schedule that was rejected: " + DetailOf(exception));
+            return;
         }
+
+        tally.Schedules++;
+        _schedules[(job.Queue, job.Id)] = replacesNextRun;
+        moved.Add(job with { ReplacesNextRun = replacesNextRun });
     }
+
+    private static string DetailOf(RaftQueueException exception) =>
+        exception.Errors.Count > 0 ? exception.Errors[0].Detail : exception.Message;
 
     /// <summary>Enqueues the jobs, skipping those that the cluster rejects.</summary>
     private async Task EnqueueAsync(QueueTally tally, SourceJob[] jobs, List<SourceJob> moved)

@@ -18,7 +18,18 @@ public sealed class QueueTally
     public long Schedules { get; internal set; }
 
     /// <summary>The jobs that were not imported and remain only in Redis, by reason.</summary>
-    public IDictionary<string, SkippedJobs> Skipped { get; } = new SortedDictionary<string, SkippedJobs>(StringComparer.Ordinal);
+    public IDictionary<string, AffectedJobs> Skipped { get; } =
+        new SortedDictionary<string, AffectedJobs>(StringComparer.Ordinal);
+
+    /// <summary>The jobs that were imported without one of their properties, by property.</summary>
+    public IDictionary<string, AffectedJobs> Dropped { get; } =
+        new SortedDictionary<string, AffectedJobs>(StringComparer.Ordinal);
+
+    /// <summary>The queue's name in the cluster, if it differs from the name in the source.</summary>
+    public string? RenamedTo { get; internal set; }
+
+    /// <summary>Whether the queue is paused in the source, and therefore also in the cluster.</summary>
+    public bool IsPaused { get; internal set; }
 
     /// <summary>
     /// Whether the source queue uses priorities. In the source, jobs without a priority run first, so they are imported with the

@@ -8,6 +8,9 @@ namespace RaftQueue.Import;
 /// <param name="Id">Identifies the job in messages to the user.</param>
 internal sealed record SourceJob(Entry Entry, string Queue, string Id)
 {
+    /// <summary>The queue under which an entry is reported if its own queue cannot be determined.</summary>
+    public const string UnknownQueue = "?";
+
     private const int MaxKeyBytes = 256;
 
     /// <summary>How long an import can be repeated without creating duplicate jobs.</summary>
@@ -17,17 +20,29 @@ internal sealed record SourceJob(Entry Entry, string Queue, string Id)
 
     public NewJob? Job { get; init; }
 
-    /// <summary>The schedule to import instead of a job, if the entry is the next run of a recurring schedule.</summary>
+    /// <summary>The schedule to import instead of a job, if the entry is the definition of one.</summary>
     public NewSchedule? Schedule { get; init; }
+
+    /// <summary>For a schedule, the due time of the delayed run that the source has stored in advance.</summary>
+    public DateTimeOffset? NextRunAt { get; init; }
+
+    /// <summary>For a schedule, whether the cluster fires that run itself, so that it must not become a job as well.</summary>
+    public bool ReplacesNextRun { get; init; }
+
+    /// <summary>For a run that a schedule has stored in advance, the id of the schedule.</summary>
+    public string? NextRunOf { get; init; }
+
+    /// <summary>The properties that the imported job does not have, or that no longer take effect.</summary>
+    public List<string> Dropped { get; } = [];
 
     /// <summary>The reason why the job is not imported.</summary>
     public string? SkipReason { get; init; }
 
     /// <summary>
-    /// Whether there is anything to import or report. False if the entry refers to a job that has expired or was requeued as
-    /// another entry.
+    /// Whether there is anything to import or report. False if the entry refers to a job that was requeued as another
+    /// entry, or is only a marker.
     /// </summary>
-    public bool IsJob => Job is not null || Schedule is not null || SkipReason is not null;
+    public bool IsJob => Job is not null || Schedule is not null || SkipReason is not null || Dropped.Count > 0;
 
     /// <summary>The Redis keys that belong only to this job, which are deleted when it is moved.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];

@@ -12,7 +12,7 @@ internal static class SourceMetadata
 {
     /// <summary>
     /// The maximum size of the metadata, which leaves space for other headers within the server's limit of 4,096 bytes. Fields
-    /// that do not fit, such as backtraces, are dropped.
+    /// that do not fit, such as backtraces, are dropped and reported.
     /// </summary>
     private const int MaxBytes = 3500;
 
@@ -21,9 +21,10 @@ internal static class SourceMetadata
     /// <summary>
     /// Builds the header from a JSON object, excluding the members in <paramref name="excluded"/>, which are stored elsewhere.
     /// </summary>
-    public static Dictionary<string, string> Header(string source, JsonElement job, params string[] excluded) =>
+    public static Dictionary<string, string> Header(string source, SourceJob found, JsonElement job, params string[] excluded) =>
         Header(
             source,
+            found,
             job.EnumerateObject()
                 .Where(member => !excluded.Contains(member.Name, StringComparer.Ordinal))
                 .Select(static member => (member.Name, member.Value))
@@ -35,19 +36,24 @@ internal static class SourceMetadata
     /// </summary>
     public static Dictionary<string, string> Header(
         string source,
-        string id,
+        SourceJob found,
         Dictionary<string, RedisValue> job,
         params string[] excluded
     ) =>
         Header(
             source,
+            found,
             job.Where(field => !field.Value.IsNullOrEmpty && !excluded.Contains(field.Key, StringComparer.Ordinal))
                 .Select(static field => (field.Key, field.Value.ToString()))
-                .Prepend(("id", id))
+                .Prepend(("id", found.Id))
                 .Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2)))
         );
 
-    private static Dictionary<string, string> Header(string source, IEnumerable<(string Name, JsonElement Value)> members)
+    private static Dictionary<string, string> Header(
+        string source,
+        SourceJob found,
+        IEnumerable<(string Name, JsonElement Value)> members
+    )
     {
         using var buffer = new MemoryStream();
         using (var json = new Utf8JsonWriter(buffer, Options))
@@ -58,7 +64,11 @@ internal static class SourceMetadata
             {
                 int more = Encoding.UTF8.GetByteCount(value.GetRawText()) + name.Length;
                 if (length + more > MaxBytes)
+                {
+                    found.Dropped.Add($"the field {name}, which is too large for a header");
                     continue;
+                }
+
                 length += more;
                 json.WritePropertyName(name);
                 value.WriteTo(json);

@@ -9,6 +9,12 @@ public sealed class BullMqTests
     private const double DueMs = 1_797_989_160_192;
     private static readonly RedisCollection Waiting = new("bull:mail:wait", JobKind.Waiting, ReadEnd.Right, "mail");
     private static readonly RedisCollection Delayed = new("bull:mail:delayed", JobKind.Scheduled, Queue: "mail");
+    private static readonly RedisCollection Schedulers = new(
+        "bull:mail:repeat",
+        JobKind.Scheduled,
+        Queue: "mail",
+        HasSchedules: true
+    );
 
     private static Dictionary<string, RedisValue> Job(string options, params (string Name, RedisValue Value)[] more)
     {
@@ -28,7 +34,7 @@ public sealed class BullMqTests
     [Fact]
     public void ARetryingJobKeepsItsRemainingAttemptsAndBackoff()
     {
-        SourceJob found = BullMq.Read(
+        SourceJob found = BullMqJob.Read(
             Delayed,
             new Entry("7", (DueMs * 4096) + 5),
             Job("""{"attempts":5,"backoff":{"type":"exponential","delay":1000}}""", ("atm", "2"))
@@ -37,7 +43,8 @@ public sealed class BullMqTests
             (JobKind.Retrying, "send", """{"to":"ada"}""", 3),
             (found.Kind, found.Job!.Type, found.Job.Payload!.Value.Text, found.Job.MaxAttempts)
         );
-        Assert.Equal((Backoff.Exponential, TimeSpan.FromSeconds(1)), (found.Job.Retry!.Backoff, found.Job.Retry.Base));
+        Assert.Equal((Backoff.Exponential, TimeSpan.FromSeconds(4)), (found.Job.Retry!.Backoff, found.Job.Retry.Base));
+        Assert.True(found.Job.Retry.Max >= TimeSpan.FromDays(365));
         Assert.Equal(DueMs, found.Job.RunAt!.Value.ToUnixTimeMilliseconds());
     }
 
@@ -48,44 +55,111 @@ public sealed class BullMqTests
         Assert.Equal(
             [9, 8, 0],
             new[] { 0, 1, 1000 }.Select(priority =>
-                BullMq
+                BullMqJob
                     .Read(Waiting with { HasPriorities = true }, new Entry("7"), Job("{}", ("priority", priority)))
                     .Job!.Priority!.Value
             )
         );
-        Assert.Null(BullMq.Read(Waiting, new Entry("7"), Job("{}")).Job!.Priority);
+        Assert.Null(BullMqJob.Read(Waiting, new Entry("7"), Job("{}")).Job!.Priority);
+    }
+
+    [Theory]
+    [InlineData("null", 0, 0)]
+    [InlineData("""{"type":"fixed","delay":21600000}""", 21_600_000, 0)]
+    [InlineData("""{"type":"fixed","delay":2592000000}""", 2_592_000_000, 0)]
+    [InlineData("""{"type":"fixed","delay":1000,"jitter":0.5}""", 500, 1)]
+    public void AFixedBackoffKeepsItsRange(string backoff, long shortestMs, double jitter)
+    {
+        TimeSpan shortest = TimeSpan.FromMilliseconds(shortestMs);
+        Assert.Equal(
+            new RetryOptions
+            {
+                Backoff = Backoff.Fixed,
+                Base = shortest,
+                Max = shortest,
+                Jitter = jitter,
+            },
+            BullMqJob.Read(Waiting, new Entry("7"), Job($$"""{"attempts":2,"backoff":{{backoff}}}""")).Job!.Retry
+        );
+    }
+
+    [Theory]
+    [InlineData("""{"attempts":2,"backoff":{"type":"mine"}}""", 0, "custom backoff")]
+    [InlineData("""{"de":{"id":"a"}}""", 0, "deduplication")]
+    [InlineData("""{"addedInALaterVersion":1}""", 0, "addedInALaterVersion")]
+    [InlineData("{}", 3, "priority")]
+    public void APropertyThatIsNotCarriedOverIsNamed(string options, int priority, string name) =>
+        Assert.Contains(
+            name,
+            Assert.Single(BullMqJob.Read(Waiting, new Entry("7"), Job(options, ("priority", priority))).Dropped),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void AnIdWithoutAHashIsReported() =>
+        Assert.Equal("has no data", BullMqJob.Read(Waiting, new Entry("7"), []).SkipReason);
+
+    [Fact]
+    public void ARunOfASchedulerIsAJob()
+    {
+        SourceJob found = BullMqJob.Read(
+            new RedisCollection("bull:mail:failed", JobKind.Dead, Queue: "mail"),
+            new Entry("repeat:daily:1798002000000"),
+            Job("""{"repeat":{"pattern":"0 5 * * *","count":1}}""", ("rjk", "daily"))
+        );
+        Assert.Equal((JobState.Dead, null), (found.Job!.State, found.Schedule));
     }
 
     [Fact]
-    public void TheNextJobOfAScheduleIsImportedAsASchedule()
+    public void AScheduleComesFromItsDefinition()
     {
-        SourceJob found = BullMq.Read(
-            Delayed,
-            new Entry("repeat:daily:1798002000000"),
-            Job("""{"repeat":{"pattern":"0 5 * * *","tz":"Europe/Berlin","count":1}}""", ("rjk", "daily"))
+        SourceJob found = BullMqJob.ReadScheduler(
+            Schedulers,
+            new Entry("daily"),
+            Job("{}", ("ic", 1), ("pattern", "0 5 * * *"), ("tz", "Europe/Berlin")),
+            [],
+            null
         );
         Assert.Equal(
             ("0 5 * * *", "Europe/Berlin", "mail", "send"),
             (found.Schedule!.Cron, found.Schedule.TimeZone, found.Schedule.Queue, found.Schedule.Job!.Type)
         );
-        Assert.Contains("bull:mail:repeat:daily", found.Keys);
+        Assert.Equal(["bull:mail:repeat:daily"], found.Keys);
     }
 
     [Fact]
-    public void AScheduleWithUnsupportedOptionsIsSkipped()
+    public void ARepeatableJobTakesItsDataFromItsNextRun()
     {
-        SourceJob found = BullMq.Read(
-            Delayed,
-            new Entry("repeat:daily:1798002000000"),
-            Job("""{"repeat":{"pattern":"0 5 * * *","limit":10}}""", ("rjk", "daily"))
+        SourceJob found = BullMqJob.ReadScheduler(Schedulers, new Entry("9f3c"), new() { ["every"] = "5000" }, Job("{}"), null);
+        Assert.Equal(
+            (TimeSpan.FromSeconds(5), """{"to":"ada"}"""),
+            (found.Schedule!.Every, found.Schedule.Job!.Payload!.Value.Text)
         );
-        Assert.Equal((null, null, "belongs to a schedule that is not understood"), (found.Job, found.Schedule, found.SkipReason));
+    }
+
+    [Theory]
+    [InlineData("limit")]
+    [InlineData("endDate")]
+    [InlineData("startDate")]
+    public void ABoundedScheduleIsSkipped(string field)
+    {
+        SourceJob found = BullMqJob.ReadScheduler(
+            Schedulers,
+            new Entry("daily"),
+            Job("{}", ("ic", 1), ("pattern", "0 5 * * *"), (field, "99999999999999")),
+            [],
+            null
+        );
+        Assert.Equal(
+            (null, "is a schedule with a limit, an end date or a future start date"),
+            (found.Schedule, found.SkipReason)
+        );
     }
 
     [Fact]
     public void AChildOfAFlowIsSkipped() =>
         Assert.Equal(
             "is part of a flow",
-            BullMq.Read(Waiting, new Entry("7"), Job("{}", ("parentKey", "bull:mail:6"))).SkipReason
+            BullMqJob.Read(Waiting, new Entry("7"), Job("{}", ("parentKey", "bull:mail:6"))).SkipReason
         );
 }

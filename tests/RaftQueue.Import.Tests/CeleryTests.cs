@@ -36,7 +36,7 @@ public sealed class CeleryTests
 
     [Fact]
     public void QueueNamesMatchWhatCeleryWorkersExpect() =>
-        Assert.Equal("shop-mail_new_a-b", new Celery(null!).MapQueueName("shop.mail:new_a-b"));
+        Assert.Equal("shop-mail_new_a-b", new Celery(null!, new KeyIndex(), "").MapQueueName("shop.mail:new_a-b"));
 
     [Theory]
     [InlineData("\"2026-12-23T02:24:17.867002\"")]
@@ -53,6 +53,31 @@ public sealed class CeleryTests
     [Fact]
     public void AnUnackedMessageNamesItsQueue() =>
         Assert.Equal("other", Celery.Read(Unacked, new Entry("tag"), $"""[{Message()}, "", "other"]""").Queue);
+
+    [Fact]
+    public void AnUnackedMessageWithoutARouteIsSkipped() =>
+        Assert.NotNull(Celery.Read(Unacked, new Entry("tag"), $"""[{Message()}, "events", "order.paid"]""").SkipReason);
+
+    /// <summary>A worker records an expired task as revoked. If the job expired instead, the task would stay pending.</summary>
+    [Fact]
+    public void AnExpiredTaskIsStillDelivered()
+    {
+        string message = Message().Replace("\"expires\": null", "\"expires\": \"2020-01-01T00:00:00\"", StringComparison.Ordinal);
+        Assert.Null(Celery.Read(Queue, new Entry(""), message).Job!.ExpireAfter);
+    }
+
+    [Theory]
+    [InlineData("a::b\u0006\u0016\u0006\u0016mail", "mail", "\u0006\u0016")]
+    [InlineData("shop:mail::shop:mail", "shop:mail", ":")]
+    [InlineData("mailSEPSEPmail", "mail", "SEP")]
+    [InlineData("key::::mail", "mail", "::")]
+    [InlineData("::celery@host.celery.pidbox", "celery@host.celery.pidbox", ":")]
+    [InlineData(@"order.*|^order\..*?[^\.]$|mail", "mail", "|")]
+    public void ABindingRevealsItsSeparator(string member, string queue, string separator)
+    {
+        CeleryBinding binding = CeleryBinding.Parse("exchange", member)!;
+        Assert.Equal((queue, separator), (binding.Queue, binding.Separator));
+    }
 
     [Fact]
     public void RedisPriorityZeroMapsToTheHighestPriority() =>

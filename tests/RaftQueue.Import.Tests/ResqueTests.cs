@@ -30,6 +30,13 @@ public sealed class ResqueTests
     }
 
     [Fact]
+    public void FieldsOfPluginsAreKeptInAHeader() =>
+        Assert.Equal(
+            """{"id":"41"}""",
+            Resque.Read(Queue, new Entry("""{"class":"Archive","args":[],"id":"41"}""")).Job!.Headers!["resque"]
+        );
+
+    [Fact]
     public void AFailedJobNamesItsQueue()
     {
         const string Failed =

@@ -31,10 +31,42 @@ public sealed class RqTests
     }
 
     [Fact]
-    public void AnExpiredJobIsIgnored()
+    public void AnExpiredJobIsNamedButIsNoFailure()
     {
         SourceJob found = Rq.Read(Queue, new Entry("5663"), [], hasDependents: false, error: null);
         Assert.Equal((null, null), (found.Job, found.SkipReason));
+        Assert.Single(found.Dropped);
+    }
+
+    [Theory]
+    [InlineData("5663:0123456789abcdef0123456789abcdef", "5663")]
+    [InlineData("order:5663", "order:5663")]
+    public void AStartedJobIsFoundWithOrWithoutAnExecutionId(string entry, string id)
+    {
+        var started = new RedisCollection("rq:wip:mail", JobKind.Waiting, Queue: "mail");
+        Assert.Contains("rq:job:" + id, Rq.Read(started, new Entry(entry), Job, hasDependents: false, error: null).Keys);
+        Assert.NotNull(Rq.Read(started, new Entry(entry), [], hasDependents: false, error: null).SkipReason);
+    }
+
+    [Theory]
+    [InlineData("", 0, 0)]
+    [InlineData("[1, 21600, 21600, 21600]", 21600, 0)]
+    [InlineData("[10, 30, 60]", 60, 1)]
+    public void RetryIntervalsAreKeptOrNamed(string intervals, int seconds, int dropped)
+    {
+        Dictionary<string, RedisValue> job = Job;
+        job["retry_intervals"] = intervals;
+        SourceJob found = Rq.Read(Queue, new Entry("5663"), job, hasDependents: false, error: null);
+        TimeSpan delay = TimeSpan.FromSeconds(seconds);
+        Assert.Equal((delay, delay, dropped), (found.Job!.Retry!.Base, found.Job.Retry.Max, found.Dropped.Count));
+    }
+
+    [Fact]
+    public void ARepeatingJobIsSkipped()
+    {
+        Dictionary<string, RedisValue> job = Job;
+        job["repeats_left"] = "2";
+        Assert.NotNull(Rq.Read(Queue, new Entry("5663"), job, hasDependents: false, error: null).SkipReason);
     }
 
     [Fact]

@@ -62,6 +62,13 @@ public sealed class SidekiqTests
     }
 
     [Fact]
+    public void AFieldThatDoesNotFitIntoTheHeaderIsNamed()
+    {
+        string job = $$"""{"retry":false,"args":[],"class":"Welcome","jid":"1","context":"{{new string('x', 4000)}}"}""";
+        Assert.Contains("context", Assert.Single(Sidekiq.Read(Queue, new Entry(job)).Dropped), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void ADeadJobKeepsItsError()
     {
         SourceJob found = Sidekiq.Read(

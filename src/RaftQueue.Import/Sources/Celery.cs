@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Client;
 using StackExchange.Redis;
+using static RaftQueue.Import.Sources.SourceValues;
 
 namespace RaftQueue.Import.Sources;
 
@@ -11,20 +12,15 @@ namespace RaftQueue.Import.Sources;
 /// are due later, are stored in a hash. Each is converted to what Celery would have sent to this cluster's SQS endpoint, so that
 /// Celery workers can continue processing it.
 /// </summary>
-internal sealed class Celery(IDatabase redis) : Source(redis)
+internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
     private const string Binding = "_kombu.binding.";
     private const string Inbox = "celery.pidbox"; // Celery's channel for worker control commands.
-    private const string Separator = "\u0006\u0016";
     private const string UnackedIndex = "unacked_index";
     private const string UnackedMessages = "unacked";
     private const int MaxAttempts = 1_000_000; // Effectively unlimited, because Celery limits retries itself.
-    private static readonly RetryOptions RetryImmediately = new()
-    {
-        Backoff = Backoff.Fixed,
-        Base = TimeSpan.Zero,
-        Jitter = 0,
-    };
+
+    private IReadOnlyList<CeleryBinding>? _bindings;
 
     /// <summary>
     /// Returns the name under which Celery polls this queue over SQS. SQS allows few characters in queue names, so Celery
@@ -42,85 +38,117 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
             )
         );
 
-    public override async Task<string?> FindWorkerAsync()
-    {
-        string? inbox = (await MembersAsync(Binding + Inbox).ConfigureAwait(false)).FirstOrDefault();
-        return inbox is null
-            ? null
-            : $"the worker {inbox.Split(Separator)[^1].Replace('.' + Inbox, "", StringComparison.Ordinal)}";
-    }
+    public override IEnumerable<string> FindPrefixes() => PrefixesMatching(@"^.*?(?=_kombu\.binding\.)");
+
+    public override async Task<string?> FindWorkerAsync() =>
+        (await MembersAsync(Binding + Inbox).ConfigureAwait(false)).FirstOrDefault() is { } inbox
+            ? "the worker "
+                + (CeleryBinding.Parse(Inbox, inbox)?.Queue ?? inbox).Replace('.' + Inbox, "", StringComparison.Ordinal)
+            : null;
+
+    /// <summary>Celery stores no queue settings in Redis.</summary>
+    public override Task<IReadOnlyList<SourceQueue>> FindQueuesAsync() => Task.FromResult<IReadOnlyList<SourceQueue>>([]);
 
     public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
         var collections = new List<RedisCollection>();
-        foreach (string binding in await KeysAsync(Binding + "*").ConfigureAwait(false))
+        IReadOnlyList<CeleryBinding> bindings = await BindingsAsync().ConfigureAwait(false);
+        foreach (IGrouping<string, CeleryBinding> queue in bindings.GroupBy(static one => one.Queue, StringComparer.Ordinal))
         {
-            if (binding[Binding.Length..] is Inbox or "reply." + Inbox or "celeryev")
-                continue;
-            foreach (string member in await MembersAsync(binding).ConfigureAwait(false))
-            {
-                string queue = member.Split(Separator)[^1];
-                if (collections.Exists(collection => collection.Queue == queue))
-                    continue; // Already found through another routing binding.
-                string[] others = [.. Enumerable.Range(1, 9).Select(priority => $"{queue}{Separator}{priority}")];
-                long[] lengths = await Task.WhenAll(others.Select(key => Redis.ListLengthAsync(key))).ConfigureAwait(false);
-                bool hasPriorities = lengths.Any(static length => length > 0);
-                collections.AddRange(
-                    others
-                        .Where((_, i) => lengths[i] > 0)
-                        .Prepend(queue)
-                        .Select(key => new RedisCollection(key, JobKind.Waiting, ReadEnd.Right, queue, hasPriorities))
-                );
-            }
+            string[] others =
+            [
+                .. Enumerable
+                    .Range(1, 9)
+                    .SelectMany(priority => queue.Select(binding => $"{Prefix}{queue.Key}{binding.Separator}{priority}"))
+                    .Distinct(StringComparer.Ordinal)
+                    // With a separator such as ":", the key of a priority can also be the name of another queue.
+                    .Where(key => Keys.Contains(key) && !bindings.Any(binding => Prefix + binding.Queue == key)),
+            ];
+            collections.AddRange(
+                others
+                    .Prepend(Prefix + queue.Key)
+                    .Select(key => new RedisCollection(key, JobKind.Waiting, ReadEnd.Right, queue.Key, others.Length > 0))
+            );
         }
 
+        bool hasPriorities = collections.Exists(static collection => collection.HasPriorities);
+        return Existing([
+            new RedisCollection(Prefix + UnackedIndex, JobKind.Waiting, HasPriorities: hasPriorities),
+            .. collections,
+        ]);
+    }
+
+    /// <summary>
+    /// Looks for tasks in all other lists. Their names cannot be predicted, because bindings can be missing or ambiguous.
+    /// </summary>
+    public override async Task<IReadOnlyList<UnreadData>> FindUnreadAsync()
+    {
+        var known = (await FindCollectionsAsync().ConfigureAwait(false))
+            .Select(static one => one.Key)
+            .ToHashSet(StringComparer.Ordinal);
+        string[] otherPrefixes =
+        [
+            .. FindPrefixes().Where(other => other.Length > Prefix.Length).Distinct(StringComparer.Ordinal),
+        ];
+        bool IsUnknown(string key) =>
+            !known.Contains(key) && !otherPrefixes.Any(other => key.StartsWith(other, StringComparison.Ordinal));
+        string[] lists = [.. Keys.Under(Prefix, RedisType.List).Select(name => Prefix + name).Where(IsUnknown)];
+        RedisValue[] oldest = await Task.WhenAll(lists.Select(key => Redis.ListGetByIndexAsync(key, -1))).ConfigureAwait(false);
         return
         [
-            new RedisCollection(
-                UnackedIndex,
-                JobKind.Waiting,
-                HasPriorities: collections.Exists(static collection => collection.HasPriorities)
-            ),
-            .. collections,
+            .. lists
+                .Where((_, i) => IsTask(oldest[i].ToString()))
+                .Select(static key => new UnreadData(key, "tasks of a queue that has no binding")),
+            .. Unread("unacked", "reserved tasks under a custom key")
+                .Where(data => IsUnknown(data.Key) && Keys.TypeOf(data.Key) == RedisType.SortedSet),
         ];
     }
 
     public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
-        if (collection.Key != UnackedIndex)
+        if (collection.Queue is not null)
             return [.. entries.Select(entry => Read(collection, entry, entry.Value.ToString()))];
+        IReadOnlyList<CeleryBinding> bindings = await BindingsAsync().ConfigureAwait(false);
         RedisValue[] messages = await Redis
-            .HashGetAsync(UnackedMessages, [.. entries.Select(static entry => entry.Value)])
+            .HashGetAsync(Prefix + UnackedMessages, [.. entries.Select(static entry => entry.Value)])
             .ConfigureAwait(false);
         return
         [
             .. entries.Select(
                 (entry, i) =>
                     messages[i].IsNull
-                        ? new SourceJob(entry, "?", entry.Value.ToString())
-                        : Read(collection, entry, messages[i].ToString())
+                        ? new SourceJob(entry, SourceJob.UnknownQueue, entry.Value.ToString())
+                        {
+                            SkipReason = "is reserved, but has no data",
+                        }
+                        : Read(collection, entry, messages[i].ToString(), bindings)
             ),
         ];
     }
 
     public override void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
-        if (collection.Key == UnackedIndex)
-            _ = transaction.HashDeleteAsync(UnackedMessages, found.Entry.Value);
+        if (collection.Queue is null)
+            _ = transaction.HashDeleteAsync(Prefix + UnackedMessages, found.Entry.Value);
     }
 
     /// <summary>
     /// Converts a message. For a reserved message, <paramref name="text"/> is an array of the message, its exchange and its
-    /// queue.
+    /// routing key.
     /// </summary>
-    public static SourceJob Read(RedisCollection collection, Entry entry, string text) => Read(collection, entry, id: null, () =>
+    public static SourceJob Read(
+        RedisCollection collection,
+        Entry entry,
+        string text,
+        params IReadOnlyList<CeleryBinding> bindings
+    ) => TryRead(collection, entry, id: null, () =>
         {
             JsonElement stored = Parse(text);
-            JsonElement message = collection.Key == UnackedIndex ? stored[0] : stored;
-            string queue = collection.Queue ?? stored[2].GetString()!;
+            JsonElement message = collection.Queue is null ? stored[0] : stored;
+            string queue = collection.Queue ?? QueueOf(stored[1].GetString(), stored[2].GetString()!, bindings);
             JsonElement headers = message.GetProperty("headers");
             string id = headers.GetProperty("id").GetString()!;
-            DateTimeOffset? due = TimeOf(headers, "eta");
+            DateTimeOffset? due = HeaderTime(headers, "eta");
             var found = new SourceJob(entry, queue, id)
             {
                 Kind =
@@ -130,37 +158,69 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
             };
             if (IsPartOfWorkflow(message))
                 return found with { SkipReason = "is part of a chain or chord" };
-            DateTimeOffset now = DateTimeOffset.UtcNow;
-            DateTimeOffset start = due > now ? due.Value : now;
+            if (queue == SourceJob.UnknownQueue)
+                return found with { SkipReason = "is reserved, and its routing key does not identify one queue" };
+            JsonElement properties = message.GetProperty("properties");
             return found with
             {
                 Job = new NewJob
                 {
-                    Type = TypeOf(headers.GetProperty("task").GetString()!),
+                    Type = TypeOf(found, headers.GetProperty("task").GetString()!),
                     Payload = JsonText.FromString(Convert.ToBase64String(Encoding.UTF8.GetBytes(message.GetRawText()))),
                     RunAt = due,
-                    ExpireAfter = TimeOf(headers, "expires") is { } end
-                        ? TimeSpan.FromMilliseconds(Math.Max(1, Math.Floor((end - start).TotalMilliseconds)))
-                        : null,
-                    Priority = PriorityOf(
-                        collection,
-                        message.TryGetProperty("properties", out JsonElement properties) ? NumberOf(properties, "priority") : null
-                    ),
+                    // The job has no expiry, because a worker must receive an expired task to record it as revoked.
+                    Priority = PriorityOf(collection, found, NumberOf(properties, "priority")),
                     MaxAttempts = MaxAttempts,
-                    Retry = RetryImmediately,
+                    Retry = FixedRetry(TimeSpan.Zero),
                     // Set explicitly empty headers. Otherwise the job would get the queue's default headers, which Celery would
                     // receive as SQS message attributes.
                     Headers = new Dictionary<string, string>(StringComparer.Ordinal),
-                    // A retried Celery task keeps its id, so the deduplication key also includes the retry count.
+                    // Retries keep a task's id, and applications can reuse it. The delivery tag identifies one message.
                     Unique = SourceJob.UniqueBy(
                         "celery",
                         queue,
                         id,
-                        (NumberOf(headers, "retries") ?? 0).ToString(CultureInfo.InvariantCulture)
+                        TextOf(properties, "delivery_tag")
+                            ?? (NumberOf(headers, "retries") ?? 0).ToString(CultureInfo.InvariantCulture)
                     ),
                 },
             };
         });
+
+    private async Task<IReadOnlyList<CeleryBinding>> BindingsAsync()
+    {
+        if (_bindings is not null)
+            return _bindings;
+        var bindings = new List<CeleryBinding>();
+        foreach (string exchange in Keys.Under(Prefix + Binding).Except([Inbox, "reply." + Inbox, "celeryev"]))
+        {
+            IEnumerable<string> members = await MembersAsync(Binding + exchange).ConfigureAwait(false);
+            bindings.AddRange(members.Select(member => CeleryBinding.Parse(exchange, member)).OfType<CeleryBinding>());
+        }
+
+        return _bindings = bindings;
+    }
+
+    /// <summary>Returns the queue of a reserved message. Without an exchange, the routing key is the queue's name.</summary>
+    private static string QueueOf(string? exchange, string routingKey, IReadOnlyList<CeleryBinding> bindings)
+    {
+        if (string.IsNullOrEmpty(exchange))
+            return routingKey;
+        string[] queues =
+        [
+            .. bindings
+                .Where(one => one.Routes(exchange, routingKey))
+                .Select(static one => one.Queue)
+                .Distinct(StringComparer.Ordinal),
+        ];
+        return queues is [var queue] ? queue : SourceJob.UnknownQueue;
+    }
+
+    /// <summary>Returns whether a list element is a Celery message other than a control reply or an event.</summary>
+    private static bool IsTask(string text) =>
+        text.Contains("\"delivery_tag\"", StringComparison.Ordinal)
+        && !text.Contains(Inbox + '"', StringComparison.Ordinal)
+        && !text.Contains("\"celeryev\"", StringComparison.Ordinal);
 
     /// <summary>
     /// Returns whether a task is part of a Celery chain or chord, which cannot be imported. Only JSON bodies can be inspected, so
@@ -183,7 +243,7 @@ internal sealed class Celery(IDatabase redis) : Source(redis)
     /// <summary>
     /// Reads a timestamp header. Celery writes a time without an offset in UTC, regardless of the application's time zone.
     /// </summary>
-    private static DateTimeOffset? TimeOf(JsonElement headers, string name) =>
+    private static DateTimeOffset? HeaderTime(JsonElement headers, string name) =>
         TextOf(headers, name) is { } text
             ? DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal)
             : null;

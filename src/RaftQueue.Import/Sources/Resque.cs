@@ -4,36 +4,67 @@ using System.Text;
 using System.Text.Json;
 using RaftQueue.Client;
 using StackExchange.Redis;
+using static RaftQueue.Import.Sources.SourceValues;
 
 namespace RaftQueue.Import.Sources;
 
 /// <summary>
-/// Reads Resque, which stores JSON in a list per queue, and one list of all failed jobs. Jobs have no ids and are attempted once.
+/// Reads Resque, which stores JSON in a list per queue, and failed jobs in one list or in a list per queue. Jobs have no ids and
+/// are attempted once.
 /// </summary>
-internal sealed class Resque(IDatabase redis) : Source(redis)
+internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
     public override bool HasIds => false;
 
     public override async Task<string?> FindWorkerAsync() =>
-        (await MembersAsync("resque:workers").ConfigureAwait(false)).FirstOrDefault() is { } worker
-            ? $"the worker {worker}"
-            : null;
+        (await MembersAsync("workers").ConfigureAwait(false)).FirstOrDefault() is { } worker ? $"the worker {worker}" : null;
+
+    public override IEnumerable<string> FindPrefixes() => PrefixesMatching("^.+?:(?=queue:|(queues|failed|failed_queues)$)");
+
+    /// <summary>Returns the queues that the resque-pause extension has paused.</summary>
+    public override async Task<IReadOnlyList<SourceQueue>> FindQueuesAsync()
+    {
+        var queues = new List<SourceQueue>();
+        foreach (string queue in await MembersAsync("queues").ConfigureAwait(false))
+        {
+            string key = $"{Prefix}pause:queue:{queue}";
+            if (await Redis.KeyExistsAsync([key, Prefix + "pause:all"]).ConfigureAwait(false) > 0)
+                queues.Add(new SourceQueue(queue, key, IsPaused: true));
+        }
+
+        return queues;
+    }
 
     public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
+        Existing([
+            .. Keys.Under(Prefix + "queue:")
+                .Select(queue => new RedisCollection($"{Prefix}queue:{queue}", JobKind.Waiting, ReadEnd.Left, queue)),
+            .. (await MembersAsync("failed_queues").ConfigureAwait(false))
+                .Prepend("failed")
+                .Distinct(StringComparer.Ordinal)
+                .Select(list => new RedisCollection(Prefix + list, JobKind.Dead, ReadEnd.Left)),
+        ]);
+
+    public override async Task<IReadOnlyList<UnreadData>> FindUnreadAsync()
+    {
+        List<UnreadData> unread =
         [
-            .. (await MembersAsync("resque:queues").ConfigureAwait(false)).Select(static queue => new RedisCollection(
-                "resque:queue:" + queue,
-                JobKind.Waiting,
-                ReadEnd.Left,
-                queue
-            )),
-            new RedisCollection("resque:failed", JobKind.Dead, ReadEnd.Left),
+            .. Unread("^delayed_queue_schedule$", "delayed jobs of resque-scheduler"),
+            .. Unread("^(persistent_)?schedules$", "recurring jobs of resque-scheduler"),
         ];
+        foreach (string worker in await MembersAsync("workers").ConfigureAwait(false))
+        {
+            if (await Redis.KeyExistsAsync($"{Prefix}worker:{worker}").ConfigureAwait(false))
+                unread.Add(new UnreadData($"{Prefix}worker:{worker}", "a job that a worker was running"));
+        }
+
+        return unread;
+    }
 
     public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
         Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
 
-    public static SourceJob Read(RedisCollection collection, Entry entry) => Read(collection, entry, id: null, () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry) => TryRead(collection, entry, id: null, () =>
         {
             string text = entry.Value.ToString();
             JsonElement stored = Parse(text);
@@ -44,6 +75,11 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
             var found = new SourceJob(entry, queue, type) { Kind = collection.Kind };
             if (TextOf(stored, "retried_at") is not null)
                 return found; // This failed job was already retried as another entry, so there is nothing to import.
+            string[] extraFields = [.. job.EnumerateObject().Select(static field => field.Name).Except(["class", "args"])];
+            if (isDead)
+                found.Dropped.AddRange(extraFields.Select(static name => "the field " + name));
+            if (isDead && stored.TryGetProperty("backtrace", out _))
+                found.Dropped.Add("backtrace");
             // Resque jobs have no ids, so the deduplication key uses the job's list position. It also includes a hash of the
             // content, because workers may have consumed jobs since an interrupted import, which shifts the positions.
             string content = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
@@ -51,11 +87,22 @@ internal sealed class Resque(IDatabase redis) : Source(redis)
             {
                 Job = new NewJob
                 {
-                    Type = TypeOf(type),
+                    Type = TypeOf(found, type),
                     Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
                     MaxAttempts = 1,
-                    Headers = isDead
-                        ? SourceMetadata.Header("resque", stored, "payload", "queue", "exception", "error", "backtrace")
+                    Headers =
+                        isDead
+                            ? SourceMetadata.Header(
+                                "resque",
+                                found,
+                                stored,
+                                "payload",
+                                "queue",
+                                "exception",
+                                "error",
+                                "backtrace"
+                            )
+                        : extraFields.Length > 0 ? SourceMetadata.Header("resque", found, job, "class", "args")
                         : null,
                     State = isDead ? JobState.Dead : null,
                     Error = isDead ? $"{TextOf(stored, "exception")}: {TextOf(stored, "error")}" : null,

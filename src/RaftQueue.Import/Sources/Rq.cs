@@ -1,7 +1,9 @@
 using System.IO.Compression;
 using System.Text;
+using System.Text.Json;
 using RaftQueue.Client;
 using StackExchange.Redis;
+using static RaftQueue.Import.Sources.SourceValues;
 
 namespace RaftQueue.Import.Sources;
 
@@ -9,14 +11,28 @@ namespace RaftQueue.Import.Sources;
 /// Reads RQ, which stores job ids in a list and sorted sets per queue, and a hash per job. The function call is pickled, so it is
 /// imported as bytes and never inspected.
 /// </summary>
-internal sealed class Rq(IDatabase redis) : Source(redis)
+internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
-    private const string QueuePrefix = "rq:queue:";
+    private const string Intermediate = ":intermediate";
+    private const int ExecutionIdCharacters = 32;
     private const int MaxErrorBytes = 64 * 1024;
+
+    /// <summary>The fields that only RQ acts on. Except for the pickled <c>meta</c>, they remain visible in the header.</summary>
+    private static readonly string[] InactiveFields =
+    [
+        "failure_callback_name",
+        "failure_ttl",
+        "group_id",
+        "meta",
+        "result_ttl",
+        "stopped_callback_name",
+        "success_callback_name",
+        "ttl",
+    ];
 
     public override async Task<string?> FindWorkerAsync()
     {
-        foreach (string worker in await MembersAsync("rq:workers").ConfigureAwait(false))
+        foreach (string worker in await MembersAsync("workers").ConfigureAwait(false))
         {
             if (await Redis.KeyExistsAsync(worker).ConfigureAwait(false))
                 return $"the worker {worker}";
@@ -25,32 +41,58 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         return null;
     }
 
-    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
+    /// <summary>RQ has no setting for its prefix.</summary>
+    public override IEnumerable<string> FindPrefixes() => [Prefix];
+
+    /// <summary>Returns every queue as paused if <c>rq suspend</c> has stopped the workers.</summary>
+    public override async Task<IReadOnlyList<SourceQueue>> FindQueuesAsync() =>
+        await Redis.KeyExistsAsync("rq:suspended").ConfigureAwait(false)
+            ?
+            [
+                .. (await FindCollectionsAsync().ConfigureAwait(false))
+                    .Select(static collection => new SourceQueue(collection.Queue!, "rq:suspended", IsPaused: true))
+                    .Distinct(),
+            ]
+            : [];
+
+    public override Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
-        string[] queues =
-        [
-            .. (await MembersAsync("rq:queues").ConfigureAwait(false)).Select(static key => key[QueuePrefix.Length..]),
-        ];
-        return
-        [
-            .. queues.Select(static queue => new RedisCollection("rq:wip:" + queue, JobKind.Waiting, Queue: queue)),
-            .. queues.Select(static queue => new RedisCollection(QueuePrefix + queue, JobKind.Waiting, ReadEnd.Left, queue)),
-            .. queues.Select(static queue => new RedisCollection("rq:deferred:" + queue, JobKind.Waiting, Queue: queue)),
-            .. queues.Select(static queue => new RedisCollection("rq:scheduled:" + queue, JobKind.Scheduled, Queue: queue)),
-            .. queues.Select(static queue => new RedisCollection("rq:failed:" + queue, JobKind.Dead, Queue: queue)),
-        ];
+        // A worker moves a job to its queue's intermediate list, and from there to the registry of started jobs.
+        IEnumerable<RedisCollection> lists = Keys.Under("rq:queue:")
+            .Select(static name => (Name: name, IsTaken: name.EndsWith(Intermediate, StringComparison.Ordinal)))
+            .OrderByDescending(static list => list.IsTaken)
+            .Select(static list => new RedisCollection(
+                "rq:queue:" + list.Name,
+                JobKind.Waiting,
+                ReadEnd.Left,
+                list.IsTaken ? list.Name[..^Intermediate.Length] : list.Name
+            ));
+        return Task.FromResult(
+            Existing([
+                .. Registries("rq:wip:", JobKind.Waiting),
+                .. lists,
+                .. Registries("rq:deferred:", JobKind.Waiting),
+                .. Registries("rq:scheduled:", JobKind.Scheduled),
+                .. Registries("rq:failed:", JobKind.Dead),
+            ])
+        );
+
+        IEnumerable<RedisCollection> Registries(string start, JobKind kind) =>
+            Keys.Under(start).Select(queue => new RedisCollection(start + queue, kind, Queue: queue));
     }
+
+    public override Task<IReadOnlyList<UnreadData>> FindUnreadAsync() =>
+        Task.FromResult<IReadOnlyList<UnreadData>>([.. Unread("^scheduler:scheduled_jobs$", "jobs of rq-scheduler")]);
 
     public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
-        string[] keys = [.. entries.Select(static entry => "rq:job:" + entry.Value)];
-        Dictionary<string, RedisValue>[] jobs = await HashesAsync(keys).ConfigureAwait(false);
-        long[] dependents = await Task.WhenAll(keys.Select(key => Redis.SetLengthAsync(key + ":dependents")))
+        string[] ids = [.. entries.Select(entry => IdOf(collection, entry))];
+        Dictionary<string, RedisValue>[] jobs = await HashesAsync(ids.Select(static id => "rq:job:" + id)).ConfigureAwait(false);
+        long[] dependents = await Task.WhenAll(ids.Select(id => Redis.SetLengthAsync($"rq:job:{id}:dependents")))
             .ConfigureAwait(false);
-        string?[] errors = new string?[keys.Length];
+        string?[] errors = new string?[ids.Length];
         if (collection.Kind == JobKind.Dead)
-            errors = await Task.WhenAll(entries.Select((entry, i) => ErrorAsync(entry.Value.ToString(), jobs[i])))
-                .ConfigureAwait(false);
+            errors = await Task.WhenAll(ids.Select((id, i) => ErrorAsync(id, jobs[i]))).ConfigureAwait(false);
         return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i]))];
     }
 
@@ -65,31 +107,45 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
         Dictionary<string, RedisValue> job,
         bool hasDependents,
         string? error
-    ) => Read(collection, entry, entry.Value.ToString(), () =>
+    ) => TryRead(collection, entry, entry.Value.ToString(), () =>
         {
-            string id = entry.Value.ToString();
+            string id = IdOf(collection, entry);
             bool isRetry = collection.Kind == JobKind.Scheduled && TextOf(job, "started_at").Length > 0;
             var found = new SourceJob(entry, collection.Queue!, id)
             {
                 Kind = isRetry ? JobKind.Retrying : collection.Kind,
-                Keys = ["rq:job:" + id],
+                Keys = ["rq:job:" + id, "rq:executions:" + id, "rq:execution:" + entry.Value],
             };
+            if (job.Count == 0 && IsStarted(collection))
+                return found with { SkipReason = "was started, but has no data" };
             if (job.Count == 0)
+            {
+                found.Dropped.Add("the id of a job that has expired in Redis");
                 return found;
+            }
+
             bool waits = TextOf(job, "dependency_id").Length > 0 || TextOf(job, "dependency_ids").Length > "[]".Length;
             if (waits || hasDependents)
-                return found with { SkipReason = "is part of a flow" };
+                return found with { SkipReason = PartOfFlow };
+            if (NumberOf(job, "repeats_left") > 0 && collection.Kind != JobKind.Dead)
+                return found with { SkipReason = "repeats a fixed number of times" };
+            found.Dropped.AddRange(
+                InactiveFields.Where(name => TextOf(job, name).Length > 0).Select(static name => "the field " + name)
+            );
+            if (error is not null)
+                found.Dropped.Add("backtrace");
             return found with
             {
                 Job = new NewJob
                 {
-                    Type = TypeOf(TextOf(job, "description").Split('(')[0]),
+                    Type = TypeOf(found, TextOf(job, "description").Split('(')[0]),
                     PayloadBytes = (byte[])job["data"]!,
                     ContentType = "application/zlib",
                     RunAt = collection.Kind == JobKind.Scheduled ? TimeOf(entry.Score) : null,
                     MaxAttempts = (NumberOf(job, "retries_left") ?? 0) + 1,
+                    Retry = RetryOf(found, job),
                     Timeout = NumberOf(job, "timeout") is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : null,
-                    Headers = SourceMetadata.Header("rq", id, job, "data", "description", "meta", "exc_info", "result"),
+                    Headers = SourceMetadata.Header("rq", found, job, "data", "description", "meta", "exc_info", "result"),
                     State = collection.Kind == JobKind.Dead ? JobState.Dead : null,
                     Error = error,
                     // Applications may reuse an RQ job id for successive jobs, so the deduplication key also includes the job's
@@ -104,6 +160,35 @@ internal sealed class Rq(IDatabase redis) : Source(redis)
                 },
             };
         });
+
+    private static bool IsStarted(RedisCollection collection) => collection.Key.StartsWith("rq:wip:", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Returns an entry's job id. Since version 2, the registry of started jobs holds <c>JOB:EXECUTION</c>. Earlier versions
+    /// allow colons in job ids, so only a suffix in the form of an execution id is removed.
+    /// </summary>
+    private static string IdOf(RedisCollection collection, Entry entry)
+    {
+        string text = entry.Value.ToString();
+        return
+            IsStarted(collection)
+            && text.Split(':') is [var id, { Length: ExecutionIdCharacters } execution]
+            && execution.All(char.IsAsciiHexDigitLower)
+            ? id
+            : text;
+    }
+
+    /// <summary>Converts the remaining retry intervals, which RQ takes from the end of its list.</summary>
+    private static RetryOptions? RetryOf(SourceJob found, Dictionary<string, RedisValue> job)
+    {
+        if (NumberOf(job, "retries_left") is not (> 0 and var left))
+            return null;
+        JsonElement intervals = Parse(TextOf(job, "retry_intervals") is { Length: > 0 } text ? text : "[0]");
+        double[] seconds = [.. intervals.EnumerateArray().TakeLast(left).Select(static one => one.GetDouble()).Distinct()];
+        if (seconds.Length > 1)
+            found.Dropped.Add("retry intervals that differ; the longest applies to every retry");
+        return FixedRetry(DelayOf(seconds.Max() * 1000));
+    }
 
     /// <summary>
     /// Returns the last line of the traceback, which describes the error. Versions before 1.12 store the traceback in the job.

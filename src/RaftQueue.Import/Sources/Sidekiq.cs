@@ -2,59 +2,98 @@ using System.Globalization;
 using System.Text.Json;
 using RaftQueue.Client;
 using StackExchange.Redis;
+using static RaftQueue.Import.Sources.SourceValues;
 
 namespace RaftQueue.Import.Sources;
 
 /// <summary>
 /// Reads Sidekiq, which stores JSON in a list per queue, and one sorted set each for scheduled, retrying and dead jobs.
 /// </summary>
-internal sealed class Sidekiq(IDatabase redis) : Source(redis)
+internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
     private const int DefaultRetries = 25;
+
+    /// <summary>The options that only Sidekiq and its extensions act on. They remain visible in the job's header.</summary>
+    private static readonly string[] InactiveOptions =
+    [
+        "bid",
+        "dead",
+        "expires_at",
+        "expires_in",
+        "lock",
+        "retry_for",
+        "retry_queue",
+        "unique_for",
+    ];
+
+    // The prefix "working:" belongs to sidekiq-reliable-fetch and is not a namespace.
+    public override IEnumerable<string> FindPrefixes() =>
+        PrefixesMatching("^(?!working:)(.+?:)??(?=queue:|(queues|schedule|retry|dead)$)");
 
     public override async Task<string?> FindWorkerAsync()
     {
         foreach (string process in await MembersAsync("processes").ConfigureAwait(false))
         {
-            if (await Redis.KeyExistsAsync(process).ConfigureAwait(false))
+            if (await Redis.KeyExistsAsync(Prefix + process).ConfigureAwait(false))
                 return $"the process {process}";
         }
 
         return null;
     }
 
-    public override async Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
+    public override async Task<IReadOnlyList<SourceQueue>> FindQueuesAsync() =>
         [
-            .. (await MembersAsync("queues").ConfigureAwait(false)).Select(static queue => new RedisCollection(
-                "queue:" + queue,
-                JobKind.Waiting,
-                ReadEnd.Right,
-                queue
+            .. (await MembersAsync("paused").ConfigureAwait(false)).Select(queue => new SourceQueue(
+                queue,
+                Prefix + "paused",
+                IsPaused: true
             )),
-            new RedisCollection("schedule", JobKind.Scheduled),
-            new RedisCollection("retry", JobKind.Retrying),
-            new RedisCollection("dead", JobKind.Dead),
         ];
+
+    public override Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync() =>
+        Task.FromResult(
+            Existing([
+                .. Keys.Under(Prefix + "queue:")
+                    .Where(static queue => !queue.StartsWith("sq|", StringComparison.Ordinal))
+                    .Select(queue => new RedisCollection($"{Prefix}queue:{queue}", JobKind.Waiting, ReadEnd.Right, queue)),
+                new RedisCollection(Prefix + "schedule", JobKind.Scheduled),
+                new RedisCollection(Prefix + "retry", JobKind.Retrying),
+                new RedisCollection(Prefix + "dead", JobKind.Dead),
+            ])
+        );
+
+    public override Task<IReadOnlyList<UnreadData>> FindUnreadAsync() =>
+        Task.FromResult<IReadOnlyList<UnreadData>>([
+            .. Unread(@"^(queue:sq\||working:queue:|interrupted$)", "jobs that a reliable fetcher has reserved"),
+            .. Unread("^[^:]+:[0-9]+:[0-9a-f]+:work(ers)?$", "jobs that a process was running"),
+            .. Unread("^(cron_jobs(:.+)?|schedules|(periodic|loops)-.+)$", "recurring jobs of an extension"),
+            .. Unread("^batches$", "batches of Sidekiq Pro"),
+        ]);
 
     public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
         Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
 
-    public static SourceJob Read(RedisCollection collection, Entry entry) => Read(collection, entry, id: null, () =>
+    public static SourceJob Read(RedisCollection collection, Entry entry) => TryRead(collection, entry, id: null, () =>
         {
             JsonElement job = Parse(entry.Value.ToString());
             string queue = collection.Queue ?? job.GetProperty("queue").GetString()!;
             string id = job.GetProperty("jid").GetString()!;
             bool isDead = collection.Kind == JobKind.Dead;
-            return new SourceJob(entry, queue, id)
+            var found = new SourceJob(entry, queue, id) { Kind = collection.Kind };
+            found.Dropped.AddRange(
+                InactiveOptions.Where(name => job.TryGetProperty(name, out _)).Select(static name => "the option " + name)
+            );
+            if (!isDead && AttemptsOf(job, isDead) > 1)
+                found.Dropped.Add("retry delays, which the job's class defines; the queue's retry settings apply");
+            return found with
             {
-                Kind = collection.Kind,
                 Job = new NewJob
                 {
-                    Type = TypeOf(TextOf(job, "wrapped") ?? job.GetProperty("class").GetString()!),
+                    Type = TypeOf(found, TextOf(job, "wrapped") ?? job.GetProperty("class").GetString()!),
                     Payload = JsonText.Parse(job.GetProperty("args").GetRawText()),
                     RunAt = collection.Kind is JobKind.Scheduled or JobKind.Retrying ? TimeOf(entry.Score) : null,
                     MaxAttempts = AttemptsOf(job, isDead),
-                    Headers = SourceMetadata.Header("sidekiq", job, "class", "wrapped", "args", "queue"),
+                    Headers = SourceMetadata.Header("sidekiq", found, job, "class", "wrapped", "args", "queue"),
                     State = isDead ? JobState.Dead : null,
                     Error = isDead ? $"{TextOf(job, "error_class")}: {TextOf(job, "error_message")}" : null,
                     Unique = SourceJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),

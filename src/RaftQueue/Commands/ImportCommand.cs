@@ -28,6 +28,13 @@ internal static class ImportCommand
         HelpName = "NAME",
     };
 
+    private static readonly Option<string?> Prefix = new("--prefix")
+    {
+        Description =
+            "The application's key prefix: BullMQ's prefix, Celery's global_keyprefix, or a Sidekiq or Resque namespace.",
+        HelpName = "TEXT",
+    };
+
     private static readonly Option<bool> Delete = new("--delete")
     {
         Description = "Delete each job from Redis once the cluster has it. By default, jobs are only copied.",
@@ -47,7 +54,7 @@ internal static class ImportCommand
         ClientCommand.Build(
             "import",
             "Import Sidekiq, Resque, Celery, RQ or BullMQ jobs from Redis.",
-            [Source, Address, Queues, Delete, DryRun, Force],
+            [Source, Address, Queues, Prefix, Delete, DryRun, Force],
             RunAsync
         );
 
@@ -61,7 +68,10 @@ internal static class ImportCommand
                 $"ADDRESS is {(address is null ? "missing" : "invalid")}; pass a URL such as redis://127.0.0.1:6379/0, "
                     + $"or set REDIS_URL."
             );
-        await using Importer importer = await Importer.ConnectAsync(source, redis);
+        string? prefix = parsed.GetValue(Prefix);
+        if (source == "rq" && prefix is not null)
+            throw new UsageException("rq has no configurable prefix; omit --prefix.");
+        await using Importer importer = await Importer.ConnectAsync(source, redis, prefix);
         var progress = new ProgressLine(TimeSpan.FromSeconds(10));
         var options = new ImportOptions
         {
@@ -87,9 +97,11 @@ internal static class ImportCommand
 
         try
         {
-            IReadOnlyDictionary<string, QueueTally> queues = await importer.RunAsync(run.Client, options);
+            ImportReport report = await importer.RunAsync(run.Client, options);
             progress.End();
-            return Report(queues, options, run.IsJson);
+            WriteCounts(report, run.IsJson);
+            WriteMessages(report, options);
+            return report.IsComplete ? ExitCode.Success : ExitCode.Failed;
         }
         finally
         {
@@ -97,7 +109,7 @@ internal static class ImportCommand
         }
     }
 
-    private static int Report(IReadOnlyDictionary<string, QueueTally> queues, ImportOptions options, bool json)
+    private static void WriteCounts(ImportReport report, bool json)
     {
         var table = new TextTable(
             "QUEUE",
@@ -109,7 +121,7 @@ internal static class ImportCommand
             "ALREADY IMPORTED",
             "NOT MOVED"
         );
-        foreach ((string queue, QueueTally tally) in queues)
+        foreach ((string queue, QueueTally tally) in report.Queues)
         {
             long staying = tally.Skipped.Values.Sum(static jobs => jobs.Count);
             long[] moved = [.. Enum.GetValues<JobKind>().Select(kind => tally[kind])];
@@ -132,6 +144,14 @@ internal static class ImportCommand
                         schedules = tally.Schedules,
                         alreadyImported = tally.AlreadyImported,
                         notMoved = reasons,
+                        notCarriedOver = tally.Dropped.Select(static jobs => new
+                        {
+                            property = jobs.Key,
+                            count = jobs.Value.Count,
+                            firstId = jobs.Value.FirstId,
+                        }),
+                        paused = tally.IsPaused,
+                        renamedTo = tally.RenamedTo,
                     }
                 );
             }
@@ -146,16 +166,36 @@ internal static class ImportCommand
             ]);
         }
 
-        if (!json)
-            table.Write("No jobs found.");
-        foreach ((string queue, QueueTally tally) in queues)
+        if (json)
         {
-            foreach ((string reason, SkippedJobs jobs) in tally.Skipped)
+            foreach (UnreadData data in report.Unread)
+                JsonLine.Write(new { key = data.Key, notRead = data.Content });
+        }
+        else
+        {
+            table.Write(report.IsComplete ? "No jobs found." : "No jobs imported.");
+        }
+    }
+
+    private static void WriteMessages(ImportReport report, ImportOptions options)
+    {
+        foreach ((string queue, QueueTally tally) in report.Queues)
+        {
+            foreach ((string reason, AffectedJobs jobs) in tally.Skipped)
                 Colored.WriteError($"{queue}: {Words.Count(jobs.Count, "job")} not moved, for example {jobs.FirstId}: {reason}");
+            foreach ((string property, AffectedJobs jobs) in tally.Dropped)
+                Console.Error.WriteLine(
+                    $"{queue}: not carried over for {Words.Count(jobs.Count, "job")}, for example {jobs.FirstId}: {property}"
+                );
+            if (tally.RenamedTo is not null)
+                Console.Error.WriteLine($"{queue} is named {tally.RenamedTo} in the cluster");
+            if (tally.IsPaused)
+                Console.Error.WriteLine($"{queue} is paused in Redis, so the import also pauses it in the cluster");
             if (tally.HasPriorities && !options.DryRun)
                 Console.Error.WriteLine($"{queue} uses priorities (9 runs first); set a priority on new jobs too");
         }
 
-        return queues.Values.Any(static tally => tally.Skipped.Count > 0) ? ExitCode.Failed : ExitCode.Success;
+        foreach (UnreadData data in report.Unread)
+            Colored.WriteError($"not read: {data.Key} holds {data.Content}");
     }
 }

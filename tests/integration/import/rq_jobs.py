@@ -1,13 +1,15 @@
 """Writes RQ jobs to $REDIS_URL. "some" writes jobs of each kind, and "many N" writes N numbered jobs.
 
-The RQ worker also loads this module.
+"killed" writes the cases of properties.sh. The RQ worker also loads this module.
 """
 import datetime
 import os
+import signal
 import sys
 
 from redis import Redis
-from rq import Queue, Retry
+from rq import Queue, Retry, SimpleWorker
+from rq.suspension import suspend
 
 
 def again():
@@ -15,6 +17,11 @@ def again():
 
 
 dead = again
+
+
+def killed():
+    os.kill(os.getpid(), signal.SIGKILL)
+
 
 if __name__ == "__main__":
     redis = Redis.from_url(os.environ["REDIS_URL"])
@@ -26,6 +33,15 @@ if __name__ == "__main__":
         broken.enqueue("rq_jobs.again", retry=Retry(max=3, interval=3600))
         broken.enqueue("rq_jobs.dead")
         jobs.enqueue("rq_jobs.second_part", depends_on=jobs.enqueue("rq_jobs.part"))
+    elif sys.argv[1] == "killed":
+        queue = Queue("rq-killed", connection=redis)
+        queue.enqueue("rq_jobs.killed")
+        queue.enqueue("rq_jobs.slow", retry=Retry(max=3, interval=21600), meta={"tenant": "acme"})
+        if os.fork() == 0:
+            SimpleWorker([queue], connection=redis).work(burst=True)
+            os._exit(1)
+        os.wait()
+        suspend(redis)
     else:
         for i in range(int(sys.argv[2])):
             many.enqueue("rq_jobs.many", i)

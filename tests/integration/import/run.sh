@@ -2,8 +2,11 @@
 # Checks that `raftqueue import` moves the jobs of five other queues, written by their own libraries, into a three-node cluster:
 # every kind of job, in order and without duplicates. Then each library keeps writing while imports are killed with kill -9 and
 # restarted, after which every job must be in exactly one place. Debian does not package Resque, so the script writes its jobs.
+# properties.sh adds the checks for prefixes, schedules, queue settings and the report.
 #
-# Usage: run.sh [--jobs N]. Needs node, npm and the Debian packages redis-server, ruby-sidekiq, python3-celery and python3-rq.
+# Usage: run.sh [--jobs N].
+# Needs curl, node, npm and the Debian packages redis-server, ruby-sidekiq, python3-celery and python3-rq.
+# RAFTQUEUE_IMPORT_PYTHON selects a Python with other versions of Celery and RQ, as current.sh does.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
@@ -12,6 +15,7 @@ many=500
 suite="$PWD/tests/integration/import"
 port="${RAFTQUEUE_IMPORT_PORT:-18901}"
 redis_port=$((port + 9))
+python="${RAFTQUEUE_IMPORT_PYTHON:-/usr/bin/python3}"
 rq="$scratch/bin/raftqueue"
 sources=(sidekiq resque celery rq bullmq)
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$suite" NODE_NO_WARNINGS=1
@@ -31,8 +35,9 @@ start() { # start NAME COMMAND…
   running+=($!)
 }
 
-address() { # address SOURCE: each source has its own Redis database
+address() { # address SOURCE: each source has its own Redis database, unless $database selects one
   local i
+  [ -z "${database:-}" ] || { echo "redis://127.0.0.1:$redis_port/$database"; return; }
   for i in "${!sources[@]}"; do [ "${sources[i]}" != "$1" ] || echo "redis://127.0.0.1:$redis_port/$i"; done
 }
 
@@ -52,7 +57,7 @@ resque_jobs() { # resque_jobs some | many N: "many" writes each number twice, as
   fi | redis resque
 }
 
-write() { # write SOURCE some | write SOURCE many N: writes jobs with the source's own library
+write() { # write SOURCE MODE [ARGUMENT]: writes jobs with the source's own library
   local source="$1"
   shift
   export REDIS_URL
@@ -61,7 +66,7 @@ write() { # write SOURCE some | write SOURCE many N: writes jobs with the source
     sidekiq) ruby "$suite/sidekiq_jobs.rb" "$@" ;;
     resque) resque_jobs "$@" ;;
     bullmq) node "$scratch/bullmq/jobs.cjs" "$@" ;;
-    *) /usr/bin/python3 "$suite/${source}_jobs.py" "$@" ;;
+    *) "$python" "$suite/${source}_jobs.py" "$@" ;;
   esac
 }
 
@@ -71,8 +76,8 @@ work() { # work SOURCE: runs the source's own worker on the jobs that fail
   case "$1" in
     sidekiq) exec sidekiq -r "$suite/sidekiq_jobs.rb" -q sidekiq-broken -c 1 ;;
     resque) exec sleep 600 ;;
-    celery) exec /usr/bin/python3 -m celery -A celery_jobs worker -Q celery-broken -c 1 ;;
-    rq) exec rq worker -u "$REDIS_URL" rq-broken ;;
+    celery) exec "$python" -m celery -A celery_jobs worker -Q celery-broken -c 1 ;;
+    rq) exec "${python%/*}/rq" worker -u "$REDIS_URL" rq-broken ;;
     bullmq) exec node "$scratch/bullmq/jobs.cjs" work ;;
   esac
 }
@@ -152,6 +157,7 @@ import_with_kills() { # import_with_kills SOURCE: kills imports while the librar
 each_imported_once() { # each_imported_once SOURCE: and none remains in Redis; for Resque, each number occurs twice
   local times=1
   [ "$1" != resque ] || times=2
+  [ -s "$scratch/$1-rounds" ] || { echo "        the writer or the last import failed"; return 1; }
   import "$1" --queue "$1-many" --dry-run --json && ! grep -qE '":[1-9]' "$scratch/$1-import.log" || return 1
   "$rq" jobs "$1-many" --json --limit "$((many * 2))" | sed -E 's/.*"payload(Base64)?":("[^"]*"|[^,]*),.*/\2/' | sort | uniq -c |
     awk -v times="$times" '$1 != times { wrong++ } { all += $1 } END { print all, wrong + 0 }' >"$scratch/output"
@@ -171,6 +177,9 @@ sidekiq_classes_run() { # uses the guide's adapter to run one job imported from 
 
 has_lines() { [ "$(paste -sd' ' "$1" 2>/dev/null)" = "$2" ]; } # has_lines FILE LINES
 
+for tool in curl node npm redis-server sidekiq "$python" "${python%/*}/rq"; do
+  command -v "$tool" >/dev/null || abort "$tool is installed"
+done
 cp -r "$suite/bullmq" "$scratch/bullmq"
 npm ci --prefix "$scratch/bullmq" --no-audit --no-fund --ignore-scripts >"$scratch/npm.log" 2>&1 &
 npm=$!
@@ -202,6 +211,8 @@ for i in "${!sources[@]}"; do
 done
 
 check "Sidekiq job classes run on RaftQueue" sidekiq_classes_run
+
+. "$suite/properties.sh"
 
 imports=()
 for source in "${sources[@]}"; do

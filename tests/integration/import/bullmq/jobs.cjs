@@ -1,4 +1,5 @@
 // Writes BullMQ jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "work" runs a worker.
+// "schedulers" and "settings" write the cases of properties.sh.
 const { FlowProducer, Queue, Worker } = require('bullmq')
 
 const [mode, count] = process.argv.slice(2)
@@ -23,6 +24,34 @@ async function many() {
   await jobs.close()
 }
 
+// Each scheduler's first run fails. One scheduler is then removed, and another has a limit, which cannot be imported.
+async function schedulers() {
+  const queue = new Queue('reports', { connection })
+  const worker = new Worker('reports', async () => { throw new Error('no such host') }, { connection })
+  const yearly = { pattern: '0 5 1 1 *', tz: 'Europe/Berlin', immediately: true }
+  for (const [name, repeat] of [['removed', yearly], ['kept', yearly], ['limited', { ...yearly, limit: 5 }]]) {
+    const failed = new Promise(resolve => worker.once('failed', resolve))
+    await queue.upsertJobScheduler(name, repeat, { name, data: { report: name } })
+    await failed
+  }
+  await worker.close()
+  await queue.removeJobScheduler('removed')
+  await queue.upsertJobScheduler('due', { every: 86400000 }, { name: 'due' })
+  await queue.close()
+}
+
+async function settings() {
+  const queue = new Queue('paused', { connection, prefix: '{shop}' })
+  const job = await queue.add('slow', {}, { attempts: 3, backoff: 21600000, removeOnComplete: 10 })
+  await job.log('created')
+  await queue.setGlobalConcurrency(3)
+  await queue.setGlobalRateLimit(7, 60000)
+  await queue.pause()
+  await queue.close()
+}
+
 if (mode === 'some') some()
+else if (mode === 'schedulers') schedulers()
+else if (mode === 'settings') settings()
 else if (mode === 'many') many()
 else new Worker('bullmq-broken', async () => { throw new Error('no such host') }, { connection })

@@ -96,6 +96,13 @@ public sealed class BullMqTests
         );
 
     [Fact]
+    public void AttemptsAreAlsoReadFromTheFieldOfEarlierVersions() =>
+        Assert.Equal(
+            3,
+            BullMqJob.Read(Delayed, new Entry("7"), Job("""{"attempts":5}""", ("attemptsMade", "2"))).Job!.MaxAttempts
+        );
+
+    [Fact]
     public void AnIdWithoutAHashIsReported() =>
         Assert.Equal("has no data", BullMqJob.Read(Waiting, new Entry("7"), []).SkipReason);
 

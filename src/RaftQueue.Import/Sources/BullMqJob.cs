@@ -129,7 +129,11 @@ internal static class BullMqJob
             ? repeat
                 .EnumerateObject()
                 .Where(static option => option.Value.ValueKind == JsonValueKind.Number)
-                .ToDictionary(static option => option.Name, static option => (RedisValue)option.Value.GetDouble())
+                .ToDictionary(
+                    static option => option.Name,
+                    static option => (RedisValue)option.Value.GetDouble(),
+                    StringComparer.Ordinal
+                )
             : [];
 
     private static NewJob Convert(

@@ -192,7 +192,9 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
         if (_bindings is not null)
             return _bindings;
         var bindings = new List<CeleryBinding>();
-        foreach (string exchange in Keys.Under(Prefix + Binding).Except([Inbox, "reply." + Inbox, "celeryev"]))
+        foreach (
+            string exchange in Keys.Under(Prefix + Binding).Except([Inbox, "reply." + Inbox, "celeryev"], StringComparer.Ordinal)
+        )
         {
             IEnumerable<string> members = await MembersAsync(Binding + exchange).ConfigureAwait(false);
             bindings.AddRange(members.Select(member => CeleryBinding.Parse(exchange, member)).OfType<CeleryBinding>());

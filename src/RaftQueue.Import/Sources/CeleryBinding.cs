@@ -7,6 +7,8 @@ namespace RaftQueue.Import.Sources;
 /// <param name="Separator">The transport option <c>sep</c>, which also separates a queue's name from a priority.</param>
 internal sealed partial record CeleryBinding(string Exchange, string RoutingKey, string Pattern, string Queue, string Separator)
 {
+    private const int MatchTimeoutMs = 60_000;
+
     /// <summary>
     /// Parses a routing key, a pattern and a queue that are joined by an unknown separator, or returns null. The forms are tried
     /// from the least to the most ambiguous.
@@ -28,15 +30,15 @@ internal sealed partial record CeleryBinding(string Exchange, string RoutingKey,
         exchange == Exchange
         && (Pattern.Length == 0 ? routingKey == RoutingKey : Regex.IsMatch(routingKey, Pattern, RegexOptions.NonBacktracking));
 
-    [GeneratedRegex(@"^(?<key>.*?)(?<sep>\x06\x16)(?<pattern>.*?)\k<sep>(?<queue>.+)$")]
+    [GeneratedRegex(@"^(?<key>.*?)(?<sep>\x06\x16)(?<pattern>.*?)\k<sep>(?<queue>.+)$", RegexOptions.None, MatchTimeoutMs)]
     private static partial Regex DefaultSeparator();
 
-    [GeneratedRegex(@"^(?<key>.+)(?<sep>.+)\k<sep>(?<queue>\k<key>)$")]
+    [GeneratedRegex(@"^(?<key>.+)(?<sep>.+)\k<sep>(?<queue>\k<key>)$", RegexOptions.None, MatchTimeoutMs)]
     private static partial Regex QueueAsRoutingKey();
 
-    [GeneratedRegex(@"^(?<key>.*?)(?<sep>.+)(?<pattern>\^.*\$)\k<sep>(?<queue>.+)$")]
+    [GeneratedRegex(@"^(?<key>.*?)(?<sep>.+)(?<pattern>\^.*\$)\k<sep>(?<queue>.+)$", RegexOptions.None, MatchTimeoutMs)]
     private static partial Regex Topic();
 
-    [GeneratedRegex(@"^(?<key>.*?)(?<sep>[\W_]+)\k<sep>(?<queue>.+)$")]
+    [GeneratedRegex(@"^(?<key>.*?)(?<sep>[\W_]+)\k<sep>(?<queue>.+)$", RegexOptions.None, MatchTimeoutMs)]
     private static partial Regex Direct();
 }

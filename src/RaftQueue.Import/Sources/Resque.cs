@@ -75,7 +75,10 @@ internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : So
             var found = new SourceJob(entry, queue, type) { Kind = collection.Kind };
             if (TextOf(stored, "retried_at") is not null)
                 return found; // This failed job was already retried as another entry, so there is nothing to import.
-            string[] extraFields = [.. job.EnumerateObject().Select(static field => field.Name).Except(["class", "args"])];
+            string[] extraFields =
+            [
+                .. job.EnumerateObject().Select(static field => field.Name).Except(["class", "args"], StringComparer.Ordinal),
+            ];
             if (isDead)
                 found.Dropped.AddRange(extraFields.Select(static name => "the field " + name));
             if (isDead && stored.TryGetProperty("backtrace", out _))

@@ -6,6 +6,8 @@ namespace RaftQueue.Import.Sources;
 /// <summary>Describes where a queue system stores its jobs in Redis, and how to convert them.</summary>
 internal abstract class Source(IDatabase redis, KeyIndex keys, string prefix)
 {
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromMinutes(1);
+
     protected IDatabase Redis => redis;
 
     protected KeyIndex Keys => keys;
@@ -54,11 +56,16 @@ internal abstract class Source(IDatabase redis, KeyIndex keys, string prefix)
 
     /// <summary>Describes the keys that match a regular expression after the prefix.</summary>
     protected IEnumerable<UnreadData> Unread(string pattern, string content) =>
-        keys.Under(prefix).Where(key => Regex.IsMatch(key, pattern)).Select(key => new UnreadData(prefix + key, content));
+        keys.Under(prefix)
+            .Where(key => Regex.IsMatch(key, pattern, RegexOptions.None, MatchTimeout))
+            .Select(key => new UnreadData(prefix + key, content));
 
     /// <summary>Returns the beginnings of the keys that match a regular expression.</summary>
     protected IEnumerable<string> PrefixesMatching(string pattern) =>
-        keys.Under("").Select(key => Regex.Match(key, pattern)).Where(static one => one.Success).Select(static one => one.Value);
+        keys.Under("")
+            .Select(key => Regex.Match(key, pattern, RegexOptions.None, MatchTimeout))
+            .Where(static one => one.Success)
+            .Select(static one => one.Value);
 
     /// <summary>Returns the members of a set under the prefix.</summary>
     protected async Task<IEnumerable<string>> MembersAsync(string set) =>

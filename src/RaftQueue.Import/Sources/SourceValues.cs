@@ -63,7 +63,7 @@ internal static class SourceValues
     public static string TextOf(Dictionary<string, RedisValue> hash, string name) => hash.GetValueOrDefault(name).ToString();
 
     public static int? NumberOf(Dictionary<string, RedisValue> hash, string name) =>
-        hash.GetValueOrDefault(name).TryParse(out int number) ? number : null;
+        hash.TryGetValue(name, out RedisValue value) && value.TryParse(out int number) ? number : null;
 
     public static string TypeOf(SourceJob found, string name)
     {

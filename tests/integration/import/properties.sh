@@ -16,14 +16,14 @@ shows() { # shows API-PATH PATTERN…
   curl -sS "$RAFTQUEUE_SERVER/v1/$1" >"$scratch/output" && contains "$scratch/output" "${@:2}"
 }
 
-post() { curl -fsS "$RAFTQUEUE_SERVER/v1/$1" -H 'Content-Type: application/json' -d "$2"; } # post API-PATH BODY
+post() { curl -sS --fail-with-body "$RAFTQUEUE_SERVER/v1/$1" -H 'Content-Type: application/json' -d "$2"; } # post PATH BODY
 
 retries_after_six_hours() { # retries_after_six_hours QUEUE: resumes the queue and fails its jobs, of which one is retried
   local earliest token due
   earliest="$(date -u -d '+6 hours' +%FT%T)"
   post "queues/$1/resume" '{}' >"$scratch/output" || return 1
-  for token in $(post leases "{\"queues\":[\"$1\"],\"max\":2,\"waitMs\":20000}" | grep -oP '"token":\K"[^"]*"'); do
-    post leases/nack "{\"nacks\":[{\"token\":$token}]}" >"$scratch/output" || return 1
+  for token in $(post leases "{\"queues\":[\"$1\"],\"maxJobs\":2,\"waitMs\":20000}" | grep -oP '"token":\K"[^"]*"'); do
+    post leases/nack "{\"nacks\":[{\"token\":$token,\"error\":\"no such host\"}]}" >"$scratch/output" || return 1
   done
   due="$(curl -fsS "$RAFTQUEUE_SERVER/v1/jobs?queue=$1&state=scheduled" | grep -oP '"runAt":"\K[^"]*')"
   [[ "$due" > "$earliest" ]] || { echo "        the retry is due at $due"; return 1; }

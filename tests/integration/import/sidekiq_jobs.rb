@@ -7,6 +7,7 @@ Sidekiq.configure_client { |config| config.client_middleware { |chain| chain.add
 
 class Fails
   include Sidekiq::Worker
+  sidekiq_retry_in { 3600 } # The default of about 15 seconds can elapse before the import on a busy machine.
 
   def perform = raise("no such host")
 end

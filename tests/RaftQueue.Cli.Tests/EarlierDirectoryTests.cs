@@ -8,14 +8,15 @@ namespace RaftQueue.Cli.Tests;
 
 /// <summary>
 /// Tests data directories written by earlier versions, named by their creation date. Each comes from a single node that was
-/// killed. Its checkpoint has jobs in every state, limits, groups and a schedule, and its log adds a job with a unique key, a
+/// killed. Its checkpoint has jobs in most states, limits, groups and a schedule, and its log adds a job with a unique key, a
 /// dead job and a finished job. The directories under Refused have formats that are no longer supported.
+/// <c>tests/scripts/save-data-directory.sh</c> saves a directory of the current format.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable
 {
     private const string Ready = "0000000000000g000000000001";
-    private const string WithKey = "0000000000008000000000000d";
+    private const string WithKey = "00000000000050000000000009";
     private readonly Scratch _scratch = new();
     private readonly int _port = Scratch.FreePorts(2);
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Http;
 

@@ -1,6 +1,7 @@
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
+using RaftQueue.Sqs.Messages;
 using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs;
@@ -14,6 +15,8 @@ internal sealed class Cluster(RetryingRequests requests)
     public RetryingRequests Requests => requests;
 
     public NodeServices Services => requests.Services;
+
+    public StrandedMessages Stranded { get; } = new(requests);
 
     public async Task<QueueState> ReadQueueAsync(
         Caller caller,

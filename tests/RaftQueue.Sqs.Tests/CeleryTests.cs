@@ -42,13 +42,14 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(1, job["attempt"]!.GetValue<int>());
     }
 
+    /// <summary>Only a worker can record an expired task as revoked. Otherwise its result would be pending forever.</summary>
     [Fact]
-    public async Task ATaskThatHasExpiredDoesNotRun()
+    public async Task AnExpiredTaskIsDelivered()
     {
-        string id = await _http.SendTextAsync("expired", TaskText("t", null, DateTimeOffset.UtcNow.AddSeconds(-1), priority: 0));
-        await _http.GetReplyAsync($"/v1/jobs/{id}?waitMs=50000");
-        Assert.Null(await _http.ReceiveAsync("expired", ""","WaitTimeSeconds":1"""));
-        Assert.Equal("expired", (await _http.GetReplyAsync($"/v1/jobs/{id}")).Json["reason"]!.GetValue<string>());
+        string body = TaskText("t", null, DateTimeOffset.UtcNow.AddSeconds(-1), priority: 0);
+        string id = await _http.SendTextAsync("expired", body);
+        Assert.Equal("ready", (await _http.GetReplyAsync($"/v1/jobs/{id}?waitMs=200")).Json["state"]!.GetValue<string>());
+        Assert.Equal(body, (await _http.ReceiveAsync("expired"))?["Body"]!.GetValue<string>());
     }
 
     [Theory]

@@ -34,8 +34,11 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (BatchEntry entry in entries)
         {
-            if (!MessageText.IsValid(entry.Id) || entry.Id.Length is 0 or > 256)
-                throw Refused("InvalidBatchEntryId", "A batch entry id must have 1 to 256 characters.");
+            if (entry.Id.Length is 0 or > 80 || !entry.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+                throw Refused(
+                    "InvalidBatchEntryId",
+                    "A batch entry id must have 1 to 80 letters, digits, hyphens and underscores."
+                );
             if (!ids.Add(entry.Id))
                 throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
         }

@@ -1,6 +1,8 @@
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.MessagePack;
 using RaftQueue.Runtime;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
@@ -15,6 +17,10 @@ internal static class Finishing
         "ReceiptHandleIsInvalid",
         "The input receipt handle is invalid, or the message has since been received again."
     );
+
+    private static readonly SqsError NoLeader = SqsError.Unavailable("The cluster currently has no leader. Retry the request.");
+
+    private static readonly SqsError NotInFlight = new(400, "MessageNotInflight", "The message is not in flight.");
 
     public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
     {
@@ -80,32 +86,73 @@ internal static class Finishing
             if (!isLate)
                 errors[i] = ErrorOf(results[i]);
             else if (isFifo)
-                await CancelAsync(context, lease.Job);
+                errors[i] = await AckCurrentLeaseAsync(context, lease);
         }
 
         return errors;
     }
 
     /// <summary>
-    /// Cancels the job of a FIFO message that a consumer deleted after its visibility timeout had expired. Otherwise the message
-    /// would be redelivered repeatedly and block its group. If another consumer has received it in the meantime, that delivery is
-    /// the last.
+    /// Deletes a FIFO message that another consumer has since received, by acking that consumer's lease. Otherwise a message that
+    /// always takes longer than its visibility timeout would be redelivered repeatedly and block its group.
     /// </summary>
-    private static async Task CancelAsync(ActionContext context, JobId job)
+    private static async Task<SqsError?> AckCurrentLeaseAsync(ActionContext context, LeaseToken late)
     {
-        if (job.Shard.Value >= context.Cluster.Services.ShardCount)
-            return;
-        JobsService jobs = context.Cluster.Services.Jobs;
-        CommandOutcome outcome = (
-            await context.Cluster.Requests.SubmitAsync(
-                () => jobs.CancelAsync(context.Caller, job, ifVersion: null),
-                context.CallerGone
-            )
-        ).Outcome;
-        if (outcome.Code is ResultCode.WrongState or ResultCode.JobNotFound)
-            return; // the job has already finished
-        if (Cluster.ErrorOf(outcome) is { } error)
-            throw new SqsException(error);
+        if (late.Job.Shard.Value >= context.Cluster.Services.ShardCount)
+            return null;
+        ReadOutcome read = await ReadJobAsync(context, late.Job);
+        if (!read.Decided)
+            return NoLeader;
+        if (LaterLeaseOf(read, late, context.Queue()) is not { } current)
+            return null;
+        IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+            context.Caller,
+            () => BatchOf(context, LeaseVerb.Ack, [current.ToString()], static _ => default),
+            context.CallerGone
+        );
+        return results[0].State == TokenState.LeaseLost ? null : ErrorOf(results[0]);
+    }
+
+    /// <summary>Returns the error for a change of visibility whose receipt handle no longer holds the lease.</summary>
+    private static async Task<SqsError> LostLeaseErrorAsync(ActionContext context, string handle)
+    {
+        if (
+            !LeaseToken.TryParse(Encoding.UTF8.GetBytes(handle), out LeaseToken lost)
+            || lost.Job.Shard.Value >= context.Cluster.Services.ShardCount
+        )
+            return BadHandle;
+        ReadOutcome read = await ReadJobAsync(context, lost.Job);
+        return read.Decided && LaterLeaseOf(read, lost, context.Queue()) is null ? NotInFlight : BadHandle;
+    }
+
+    private static Task<ReadOutcome> ReadJobAsync(ActionContext context, JobId job) =>
+        context.Cluster.Requests.ReadAsync(
+            () =>
+                context.Cluster.Services.Jobs.GetAsync(
+                    context.Caller,
+                    job,
+                    waitMs: 0,
+                    ReadConsistency.Linearizable,
+                    context.CallerGone
+                ),
+            context.CallerGone
+        );
+
+    /// <summary>
+    /// Returns the lease that has replaced <paramref name="lost"/>, or null if the job is not leased, is in another queue, or was
+    /// rescheduled and may therefore represent other work.
+    /// </summary>
+    private static LeaseToken? LaterLeaseOf(in ReadOutcome read, LeaseToken lost, byte[] queue)
+    {
+        var reader = new MessagePackReader(read.Result.Span);
+        return
+            read.Found
+            && JobView.TryRead(ref reader, out JobView job)
+            && job is { HasLease: true, Runs: 0 }
+            && job.LeaseFence > lost.Fence
+            && job.Queue.SequenceEqual(queue)
+            ? new LeaseToken(lost.Job, job.LeaseFence)
+            : null;
     }
 
     /// <summary>
@@ -131,7 +178,12 @@ internal static class Finishing
                 context.CallerGone
             );
             for (int i = 0; i < indexes.Length; i++)
-                errors[indexes[i]] = ErrorOf(results[i]);
+            {
+                errors[indexes[i]] =
+                    results[i].State == TokenState.LeaseLost
+                        ? await LostLeaseErrorAsync(context, changes[indexes[i]].Handle)
+                        : ErrorOf(results[i]);
+            }
         }
 
         return errors;
@@ -164,9 +216,7 @@ internal static class Finishing
         result.State switch
         {
             TokenState.Ok => null,
-            TokenState.NotApplied or TokenState.Unknown => SqsError.Unavailable(
-                "The cluster currently has no leader. Retry the request."
-            ),
+            TokenState.NotApplied or TokenState.Unknown => NoLeader,
             _ => BadHandle,
         };
 

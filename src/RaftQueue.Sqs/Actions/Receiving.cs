@@ -16,6 +16,9 @@ internal static class Receiving
 {
     private const int MaxNames = 1000;
 
+    /// <summary>How long after the end of its wait a receive keeps looking past messages that it has to withhold.</summary>
+    private const long MaxOverrunMs = 1000;
+
     public static async Task<Action<ReplyWriter>> ReceiveAsync(ActionContext context)
     {
         RequestFields fields = context.Fields;
@@ -31,10 +34,14 @@ internal static class Receiving
         IReadOnlyList<string> attributes = fields.Texts("MessageAttributeNames", "MessageAttributeName");
         if (systemAttributes.Count + attributes.Count > MaxNames)
             throw new SqsException(SqsError.Invalid($"The request names more than {MaxNames} attributes."));
-        IReadOnlyList<ReceivedMessage> messages = await LeaseAsync(
+        IdempotencyKey? key = QueueState.IsFifoName(queue) ? KeyOf(context, queue) : null;
+        QueueState state = await ReadQueueAsync(context, queue);
+        await context.Cluster.Stranded.RestoreAsync(context.Caller, state, context.CallerGone);
+        IReadOnlyList<ReceivedMessage> messages = await LeaseDeliverableAsync(
             context,
+            queue,
             Order,
-            waitMs ?? await DefaultWaitMsAsync(context, queue)
+            waitMs ?? DefaultWaitMs(context, state)
         );
         return reply =>
             reply.Items("Messages", "Message", messages, (writer, message) =>
@@ -49,10 +56,38 @@ internal static class Receiving
                 MaxBytes = context.Limits.ReceivedBytes,
                 LeaseMs = leaseMs is { } given ? Math.Max(given, context.Limits.MinLeaseMs) : null,
                 WaitMs = wait,
-                Key = QueueState.IsFifoName(queue) ? KeyOf(context, queue) : null,
+                Key = key,
                 Worker = Encoding.UTF8.GetBytes(context.Request.Worker),
             };
     }
+
+    /// <summary>Leases again, for the rest of the wait, while every leased message has to be withheld.</summary>
+    private static async Task<IReadOnlyList<ReceivedMessage>> LeaseDeliverableAsync(
+        ActionContext context,
+        byte[] queue,
+        Func<long, LeaseParameters> order,
+        long waitMs
+    )
+    {
+        long startMs = context.Cluster.Requests.UnixMs;
+        long elapsedMs = 0;
+        while (elapsedMs <= waitMs + MaxOverrunMs)
+        {
+            IReadOnlyList<ReceivedMessage> leased = await LeaseAsync(context, order, Math.Max(0, waitMs - elapsedMs));
+            if (leased.Count == 0)
+                break;
+            // The queue is read again, because its settings may have changed during the wait.
+            QueueState state = await ReadQueueAsync(context, queue);
+            if (await Withholding.FilterAsync(context, state, leased) is { Count: > 0 } deliverable)
+                return deliverable;
+            elapsedMs = Math.Max(0, context.Cluster.Requests.UnixMs - startMs);
+        }
+
+        return [];
+    }
+
+    private static Task<QueueState> ReadQueueAsync(ActionContext context, byte[] queue) =>
+        context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
 
     private static async Task<IReadOnlyList<ReceivedMessage>> LeaseAsync(
         ActionContext context,
@@ -72,14 +107,18 @@ internal static class Receiving
     /// Returns the idempotency key of a receive. A client that lost the response retries with the same id, and in a FIFO queue it
     /// must get the same messages. Otherwise their groups would be blocked until the messages became visible again.
     /// </summary>
-    private static IdempotencyKey? KeyOf(ActionContext context, byte[] queue) =>
-        (context.Fields.Text("ReceiveRequestAttemptId") ?? context.Request.InvocationId) is { } id && IdempotencyKey.IsValid(id)
+    private static IdempotencyKey? KeyOf(ActionContext context, byte[] queue)
+    {
+        string? given = context.Fields.Text("ReceiveRequestAttemptId");
+        if (!string.IsNullOrEmpty(given) && !IdempotencyKey.IsValid(given))
+            throw new SqsException(SqsError.Invalid("ReceiveRequestAttemptId is too long or is not printable ASCII."));
+        return (given ?? context.Request.InvocationId) is { } id && IdempotencyKey.IsValid(id)
             ? IdempotencyKey.Of(context.Caller, $"sqs/{Encoding.ASCII.GetString(queue)}/receive", id, body: default)
             : null;
+    }
 
-    private static async Task<long> DefaultWaitMsAsync(ActionContext context, byte[] queue)
+    private static long DefaultWaitMs(ActionContext context, QueueState state)
     {
-        QueueState state = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
         bool isSet = long.TryParse(
             state.StoredAttribute(QueueAttributes.ReceiveWait),
             NumberStyles.None,

@@ -7,14 +7,13 @@ using RaftQueue.Sqs.Protocol;
 namespace RaftQueue.Sqs.Messages;
 
 /// <summary>
-/// The task metadata in a Celery message, which is mapped to the job's type, due time, expiry and priority. Amazon SQS ignores
+/// The task metadata in a Celery message, which is mapped to the job's type, due time and priority. Amazon SQS ignores
 /// this metadata, so a delayed task is delivered early and then again after each visibility timeout; scheduling the job avoids
-/// that.
+/// that. The task's expiry is left to the worker, which must receive the task to record it as revoked.
 /// </summary>
 /// <param name="DueMs">When the task should run, in Unix milliseconds, or null to run it now.</param>
-/// <param name="ExpiresMs">When the task expires, in Unix milliseconds.</param>
 /// <param name="Priority">Higher values run first, as in RabbitMQ.</param>
-internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int? Priority)
+internal sealed record CeleryTask(string Name, long? DueMs, int? Priority)
 {
     private const int MaxNameCharacters = 128; // the maximum length of a job type
 
@@ -67,7 +66,6 @@ internal sealed record CeleryTask(string Name, long? DueMs, long? ExpiresMs, int
         return new CeleryTask(
             MessageText.Sanitize(name[..Math.Min(name.Length, MaxNameCharacters)]),
             TimeOf(headers, "eta"),
-            TimeOf(headers, "expires"),
             priority
         );
     }

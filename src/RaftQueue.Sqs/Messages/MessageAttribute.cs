@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -22,8 +23,12 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
 
     public static MessageAttribute Read(string name, RequestFields fields)
     {
-        if (name.Length is 0 or > 256 || !MessageText.IsValid(name))
-            throw Invalid($"The message attribute name '{MessageText.Sanitize(name[..Math.Min(name.Length, 256)])}' is invalid.");
+        if (!IsValidName(name))
+            throw Invalid(
+                $"The message attribute name '{MessageText.Sanitize(name[..Math.Min(name.Length, 256)])}' is invalid. A name has "
+                    + "1 to 256 letters, digits, hyphens, underscores and single inner periods, and must not start with "
+                    + "'AWS.' or 'Amazon.'."
+            );
         if (fields.Text("DataType") is not { Length: > 0 and <= 256 } type)
             throw Invalid($"The message attribute '{name}' must contain a non-empty message attribute type.");
         string kind = type.Split('.')[0];
@@ -38,6 +43,8 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
                 $"The message attribute '{name}' must contain a non-empty message attribute value for message "
                     + $"attribute type '{type}'."
             );
+        if (kind == "Number" && !IsNumber(value))
+            throw Invalid($"The value of the message attribute '{name}' is not a number.");
         if (kind != "Binary")
             return MessageText.IsValid(value)
                 ? new MessageAttribute(type, value, null)
@@ -106,6 +113,15 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
 #pragma warning disable CA5351 // Clients compare it with their own MD5 hash.
     public static string ChecksumOf(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(MD5.HashData(data));
 #pragma warning restore CA5351
+
+    private static bool IsValidName(string name) =>
+        name.Length <= 256
+        && name.Split('.').All(static part => part.Length > 0 && part.All(static c => char.IsLetterOrDigit(c) || c is '_' or '-'))
+        && !name.StartsWith("AWS.", StringComparison.OrdinalIgnoreCase)
+        && !name.StartsWith("Amazon.", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsNumber(string text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number) && double.IsFinite(number);
 
     private static string TextOf(JsonElement stored, string name) =>
         stored.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null.");

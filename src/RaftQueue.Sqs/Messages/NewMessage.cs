@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
@@ -46,6 +47,17 @@ internal sealed class NewMessage
             );
         _attributes = ReadAttributes(fields.NamedItems("MessageAttributes", "MessageAttribute"));
         _systemAttributes = ReadAttributes(fields.NamedItems("MessageSystemAttributes", "MessageSystemAttribute"));
+        if (_systemAttributes.Any(static one => one is not { Key: SystemAttributes.TraceHeader, Value.DataType: "String" }))
+            throw new SqsException(SqsError.Invalid("The only message system attribute is AWSTraceHeader, of type String."));
+        if (
+            int.TryParse(
+                queue.StoredAttribute("MaximumMessageSize"),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out int queueMaxBytes
+            )
+        )
+            maxBytes = Math.Min(maxBytes, queueMaxBytes);
         _delayMs = _attributes.TryGetValue(DelayAttribute, out MessageAttribute? delay)
             ? RequestFields.Number(DelayAttribute, delay.Text, 0, JobLimits.MaxDurationMs)
             : fields.Number("DelaySeconds", 0, JobLimits.MaxDurationMs / 1000) * 1000;
@@ -91,6 +103,11 @@ internal sealed class NewMessage
             headers.Add(KeyValuePair.Create(FifoMetadata.GroupField, _tenant));
         if (_fifo is not null)
             headers.Add(KeyValuePair.Create(FifoMetadata.DeduplicationField, _fifo.DeduplicationId));
+        var task = CeleryTask.Find(_body);
+        long? dueMs = _delayMs > 0 ? null : task?.DueMs;
+        JobDefaults defaults = _queue.Settings.Defaults;
+        if ((dueMs ?? (nowMs + (_delayMs ?? defaults.DelayMs))) is { } firstDueMs && firstDueMs > nowMs)
+            headers.Add(KeyValuePair.Create(MessageLifetime.DueHeader, firstDueMs.ToString(CultureInfo.InvariantCulture)));
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
         // Always write the headers, even if empty. Otherwise the job would inherit the queue's default job headers, which are
@@ -103,11 +120,9 @@ internal sealed class NewMessage
             map.WriteString(value);
         }
 
-        var task = CeleryTask.Find(_body);
         if (task is not null)
             JobContent.Add(content, start, ContentField.Type).WriteString(task.Name);
-        long? dueMs = _delayMs > 0 ? null : task?.DueMs;
-        JobDefaults defaults = _queue.Settings.Defaults;
+        JobContent.Add(content, start, ContentField.Source).WriteString(MessageLifetime.Source);
         var job = new JobSpec
         {
             PayloadKind = PayloadKind.Json,
@@ -116,8 +131,10 @@ internal sealed class NewMessage
             Priority = task?.Priority,
             DelayMs = dueMs is null ? _delayMs : null,
             RunAtMs = dueMs,
-            ExpireAfterMs = task?.ExpiresMs is { } end
-                ? Math.Clamp(end - Math.Max(nowMs + (_delayMs ?? 0), dueMs ?? 0), 1, JobLimits.MaxDurationMs)
+            // The job store would move an expired job to the dead-letter queue, whereas SQS deletes it. In a queue that has one,
+            // the message therefore expires only when a receive reaches it.
+            ExpireAfterMs = _queue.Settings is { DeadLetterQueue: not null, Defaults.ExpireAfterMs: not null }
+                ? JobLimits.MaxDurationMs
                 : null,
             Group = Encoding.UTF8.GetBytes(_fifo?.Group ?? ""),
             UniqueKey = _fifo?.UniqueKey,
@@ -125,7 +142,7 @@ internal sealed class NewMessage
             UniqueWindowMs = FifoMetadata.WindowMs,
             OnConflict = ConflictChoice.Return,
             MaxAttempts = defaults.MaxAttempts is null ? (int)UnlimitedAttempts : null,
-            Retry = defaults.Retry is null ? ImmediateRetry : null,
+            Retry = defaults.Retry is null or { BaseMs: 0 } ? ImmediateRetry : null,
         };
         builder.Add(job);
     }

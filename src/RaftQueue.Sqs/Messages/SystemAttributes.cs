@@ -27,7 +27,7 @@ internal static class SystemAttributes
         {
             Pair("SenderId", QueueAddress.Account),
             Pair("SentTimestamp", Number(job.CreatedAtMs)),
-            Pair("ApproximateReceiveCount", Number(job.Attempt)),
+            Pair("ApproximateReceiveCount", Number(ReceiveCountOf(job))),
             Pair("ApproximateFirstReceiveTimestamp", Number(FirstStartOf(job))),
         };
         if (QueueState.IsFifoName(job.Queue))
@@ -56,6 +56,29 @@ internal static class SystemAttributes
         for (int i = 0; i < count && reader.TryReadText(out string? name) && reader.TryReadText(out string? value); i++)
             headers[name!] = value!;
         return headers;
+    }
+
+    /// <summary>
+    /// Returns the number of receives across all queues, as far as the job's attempts still record them. Attempt numbers restart
+    /// in a dead-letter queue.
+    /// </summary>
+    private static long ReceiveCountOf(scoped in JobView job)
+    {
+        long count = job.Attempt;
+        long previousNumber = 0;
+        long previousReceives = 0;
+        MessagePackReader attempts = job.Attempts;
+        for (int i = 0; i < job.AttemptCount && AttemptView.TryRead(ref attempts, out AttemptView attempt); i++)
+        {
+            if (attempt.Outcome == AttemptOutcome.Released)
+                continue;
+            if (attempt.Attempt <= previousNumber)
+                count += previousReceives;
+            previousNumber = attempt.Attempt;
+            previousReceives = attempt.Attempt - (attempt.Error.SequenceEqual(MessageLifetime.TooManyReceivesError) ? 1 : 0);
+        }
+
+        return count;
     }
 
     /// <summary>Returns the start time of the earliest attempt that is still recorded.</summary>

@@ -39,6 +39,8 @@ internal sealed class QueueState
 
     public long Delayed { get; private init; }
 
+    public long Dead { get; private init; }
+
     /// <summary>Gets the stored attributes and tags, keyed by their prefixed names.</summary>
     public IReadOnlyDictionary<string, string> StoredHeaders { get; private init; } =
         new Dictionary<string, string>(StringComparer.Ordinal);
@@ -77,6 +79,7 @@ internal sealed class QueueState
             Visible = view.CountOf(JobState.Ready) + view.CountOf(JobState.Blocked),
             InFlight = view.CountOf(JobState.Leased),
             Delayed = view.CountOf(JobState.Scheduled),
+            Dead = view.CountOf(JobState.Dead),
             StoredHeaders = SystemAttributes.HeadersOf(settings.Defaults.Content),
         };
     }

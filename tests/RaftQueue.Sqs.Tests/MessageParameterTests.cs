@@ -95,6 +95,9 @@ public sealed class MessageParameterTests(TestNode node) : IClassFixture<TestNod
     private Task<Reply> SendAsync(string queue, string field, string name, string type, string value) =>
         _http.JsonAsync(
             "SendMessage",
-            $$"""{"QueueUrl":"{{queue}}","MessageBody":"m","{{field}}":{"{{name}}":{"DataType":"{{type}}","StringValue":"{{value}}"} } }"""
+            $$"""
+            {"QueueUrl":"{{queue}}","MessageBody":"m",
+             "{{field}}":{"{{name}}":{"DataType":"{{type}}","StringValue":"{{value}}"} } }
+            """
         );
 }

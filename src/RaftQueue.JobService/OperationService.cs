@@ -25,6 +25,14 @@ public sealed class OperationService(Node node)
     public async Task<ShardOutcomes> ChangeAsync(Caller caller, BulkChange change) =>
         new(await Task.WhenAll(ShardsOf(change).Select(shard => BeginPartAsync(shard, change).AsTask())).ConfigureAwait(false));
 
+    /// <summary>Stops one shard's part of a move. Fails with <see cref="ResultCode.WrongState"/> if it has ended.</summary>
+    public async Task<ResourceOutcome> StopMoveAsync(Caller caller, OperationId move, IdempotencyKey? key)
+    {
+        using var body = new PooledBuffer(256);
+        StopMoveCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), move.Number);
+        return new(await node.SubmitAsync(move.Shard, CommandType.StopMove, body).ConfigureAwait(false));
+    }
+
     internal IReadOnlyList<ShardId> ShardsOf(BulkChange change) => node.ShardsOf(change.Queue);
 
     internal ValueTask<CommandOutcome> BeginPartAsync(ShardId shard, BulkChange change, CancellationToken aborted = default) =>

@@ -92,6 +92,7 @@ public sealed class HostileTests
         [
             (CommandType.Purge, Bodies.Operation("q", (3, 1))),
             (CommandType.Redrive, Bodies.Operation("q")),
+            (CommandType.StopMove, Bodies.StopMove(1)),
             (
                 CommandType.Bulk,
                 Bodies.Bulk(

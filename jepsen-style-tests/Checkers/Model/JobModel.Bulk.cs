@@ -25,6 +25,18 @@ public sealed partial class JobModel
         return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 
+    /// <summary>Stops a running move, which then skips its remaining jobs.</summary>
+    public string StopMove(ulong number, (Int128 Key, Int128 Body)? key = null)
+    {
+        Last = new ModelEffect();
+        if (TryRespondFromKey(key, out string known))
+            return known;
+        if (Operation(number) is not { DoneAt: null, Action: BulkAction.Move or BulkAction.MoveBack } move)
+            return Head(ResultCode.WrongState);
+        move.IsStopped = true;
+        return Accept(key, "");
+    }
+
     /// <summary>Returns whether the bulk operation would select the job if the job were in the given state.</summary>
     private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
         job.Sequence <= operation.Through
@@ -94,7 +106,11 @@ public sealed partial class JobModel
             BulkAction.Cancel when state == JobState.Cancelled => job.EndedByDependency,
             BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
             BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
-            BulkAction.Move => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Dead,
+            BulkAction.Move or BulkAction.MoveBack => state
+                is JobState.Scheduled
+                    or JobState.Blocked
+                    or JobState.Ready
+                    or JobState.Dead,
             _ => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled,
         };
 
@@ -102,7 +118,7 @@ public sealed partial class JobModel
     {
         if (operation.Action == BulkAction.Cancel)
             return AppliesTo(BulkAction.Cancel, job, job.State) && TryCancel(job);
-        if (operation.Action == BulkAction.Move)
+        if (operation.Action is BulkAction.Move or BulkAction.MoveBack)
             return AppliesTo(BulkAction.Move, job, job.State) && TryMove(operation, job);
         if (!operation.IsPurge && !Matches(operation, job, job.State))
             return false;

@@ -31,7 +31,10 @@ public sealed partial class JobModel
     /// </summary>
     private bool TryMove(ModelOperation operation, ModelJob job)
     {
-        string to = operation.To!;
+        bool movesBack = operation.Action == BulkAction.MoveBack && job.DiedIn.Count > 0;
+        string? to = movesBack ? job.Origin!.Split(" in ")[1] : operation.To;
+        if (to is null || operation.IsStopped)
+            return false;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
         if (to == job.Queue.Name || job.IsInTransit || isTied)
             return false;

@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>The result of a command on a queue, schedule or limit.</summary>
+/// <summary>The result of a command on a queue, schedule, limit or operation.</summary>
 public readonly record struct ResourceOutcome(CommandOutcome Outcome) : ICommandResult
 {
     /// <summary>Returns whether the command created the resource instead of updating an existing one.</summary>

@@ -13,7 +13,7 @@ public ref struct BulkCommand
     public BulkAction Action;
     public JobFilter Filter;
 
-    /// <summary>The destination queue of a move. Empty for other actions.</summary>
+    /// <summary>The destination queue of a move, which is optional for a move back. Empty for other actions.</summary>
     public ReadOnlySpan<byte> To;
 
     public static void Write(
@@ -39,7 +39,7 @@ public ref struct BulkCommand
             && reader.TryReadEnum(out command.Action)
             && reader.TryReadRaw(out ReadOnlySpan<byte> filter)
             && JobFilter.TryRead(filter, out command.Filter)
-            && moves == (command.Action == BulkAction.Move)
+            && (command.Action == BulkAction.MoveBack || moves == (command.Action == BulkAction.Move))
             && (!moves || reader.TryReadQueueName(out command.To));
     }
 }

@@ -66,6 +66,16 @@ internal sealed class BulkOperations(
         return Accept(Begin(CommandType.Bulk, command.Action, queue, command.Filter with { States = states }, command.To));
     }
 
+    public ResultCode StopMove(ReadOnlySpan<byte> body)
+    {
+        if (!StopMoveCommand.TryRead(body, out StopMoveCommand command))
+            return ResultCode.InvalidCommand;
+        if (_operations.FindRunning(command.Operation) is not { } operation || !operation.Record.Action.IsMove())
+            return ResultCode.WrongState;
+        operation.Record.Type = CommandType.StopMove;
+        return ResultCode.Ok;
+    }
+
     /// <summary>
     /// Advances the running purges, redrives and bulk changes by the amount of work allowed for one log entry. Called after all
     /// other work of the entry.
@@ -202,7 +212,7 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
-        if (action == BulkAction.Move)
+        if (action.IsMove())
             return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job))
             return false;
@@ -214,11 +224,17 @@ internal sealed class BulkOperations(
 
     private bool TryMove(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
-        if (!moved.TryMove(queue, slot, ref job, operation.Target))
+        if (operation.Record.Type == CommandType.StopMove)
+            return false;
+        byte[] target =
+            operation.Record.Action == BulkAction.MoveBack && _jobs.Rare(job) is { DiedIn.IsEmpty: false } letter
+                ? letter.Origin.Queue.ToArray()
+                : operation.Target;
+        if (target.Length == 0 || !moved.TryMove(queue, slot, ref job, target))
             return false;
         // When jobs are moved to another shard, the last step is a message to that shard. Record the latest sequence number,
         // which that message took, because the operation is only reported as done once the message is delivered.
-        if (!_state.IsOwn(operation.Target))
+        if (!_state.IsOwn(target))
             operation.Record.LastMessage = _state.Root.LastSequence;
         return true;
     }

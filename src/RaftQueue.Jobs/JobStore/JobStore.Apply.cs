@@ -203,6 +203,7 @@ public sealed partial class JobStore
             CommandType.Pause or CommandType.Resume => _queueCommands.PauseOrResume(type, body),
             CommandType.Purge or CommandType.Redrive => _bulk.PurgeOrRedrive(type, body),
             CommandType.Bulk => _bulk.ApplyBulk(body),
+            CommandType.StopMove => _bulk.StopMove(body),
             CommandType.LimitPermits => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
             CommandType.PutSchedule => _recurring.Put(body),

@@ -267,7 +267,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         {
             if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job))
                 continue;
-            AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move);
+            AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move or BulkAction.MoveBack);
             if (job.State != JobState.Scheduled)
                 continue;
             QueueState queue = _queues.At(job.Queue);

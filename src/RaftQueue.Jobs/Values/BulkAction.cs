@@ -16,4 +16,9 @@ public enum BulkAction : byte
 
     /// <summary>Moves waiting and dead jobs to another queue.</summary>
     Move = 4,
+
+    /// <summary>
+    /// Moves each dead letter to the queue in which it died. Other jobs move to the operation's target queue, if it has one.
+    /// </summary>
+    MoveBack = 5,
 }

@@ -2,6 +2,8 @@ namespace RaftQueue.Jobs;
 
 public static class BulkActions
 {
+    public static bool IsMove(this BulkAction action) => action is BulkAction.Move or BulkAction.MoveBack;
+
     /// <summary>
     /// Returns whether the action can apply to jobs in a state. A cancel applies to a cancelled job only if a dependency caused
     /// the cancellation.
@@ -10,7 +12,7 @@ public static class BulkActions
         action switch
         {
             BulkAction.Cancel => state is not (JobState.Succeeded or JobState.Dead),
-            BulkAction.Move => state == JobState.Dead || (!state.IsFinished() && state != JobState.Leased),
+            BulkAction.Move or BulkAction.MoveBack => state == JobState.Dead || (!state.IsFinished() && state != JobState.Leased),
             BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
             _ => state.IsFinished(),
         };

@@ -75,6 +75,9 @@ public enum CommandType : ushort
     Resume = 51,
     DeleteQueue = 52,
 
+    /// <summary>Stops a running bulk move.</summary>
+    StopMove = 53,
+
     /// <summary>
     /// Temporarily retains the outcomes of jobs in this shard, because a job that depends on them is about to be enqueued in
     /// another shard.

@@ -364,7 +364,14 @@ public sealed partial class ModelRun : IDisposable
         string? to = action == BulkAction.Move ? choices.Of(QueueNames) : null;
         ModelFilter filter = Filter(choices);
         (int, int)? key = Key(choices, 19);
+        if (action == BulkAction.Move && choices.OneIn(4))
+            (action, to) = (BulkAction.MoveBack, choices.OneIn(2) ? to : null);
         Add(CommandType.Bulk, Bodies.Bulk(action, filter, key, to), () => _model.Bulk(action, filter, key, to));
+        if (choices.OneIn(6))
+        {
+            ulong operation = (ulong)_model.AllOperations.Count + choices.Of(0UL, 1UL);
+            Add(CommandType.StopMove, Bodies.StopMove(operation), () => _model.StopMove(operation));
+        }
     }
 
     private ModelFilter Filter(Choices choices) =>

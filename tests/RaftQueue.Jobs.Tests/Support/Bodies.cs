@@ -154,6 +154,9 @@ public static class Bodies
             (in MessagePackWriter writer) => BulkCommand.Write(writer, Envelope(idempotency), action, filter.Encoded(), Utf8(to))
         );
 
+    public static byte[] StopMove(ulong operation) =>
+        Command.Encode((in MessagePackWriter writer) => StopMoveCommand.Write(writer, default, operation));
+
     public static byte[] PutLimit(string name, Limit? limit, (int Key, int Body)? idempotency = null) =>
         Command.Encode(
             (in MessagePackWriter writer) =>

@@ -20,6 +20,9 @@ public sealed class ModelOperation
     /// <summary>The target queue of a move.</summary>
     public string? To { get; init; }
 
+    /// <summary>Whether the operation is a move that was stopped.</summary>
+    public bool IsStopped { get; set; }
+
     /// <summary>The highest job sequence number when the operation was accepted. Jobs created later are not affected.</summary>
     public ulong Through { get; init; }
 

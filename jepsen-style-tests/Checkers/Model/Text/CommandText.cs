@@ -63,6 +63,9 @@ internal static class CommandText
             case CommandType.Bulk:
                 Require.Readable(BulkCommand.TryRead(frame.Body, out BulkCommand bulk));
                 return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), ViewText.Text(bulk.To));
+            case CommandType.StopMove:
+                Require.Readable(StopMoveCommand.TryRead(frame.Body, out StopMoveCommand stop));
+                return model.StopMove(stop.Operation, KeyOf(stop.Envelope));
             case CommandType.Change:
                 Require.Readable(ChangeCommand.TryRead(frame.Body, out ChangeCommand change));
                 return model.Change(change.Sequence, change.IfVersion, change.Fields, Plain(change.Job), KeyOf(change.Envelope));

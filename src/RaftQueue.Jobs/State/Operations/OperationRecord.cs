@@ -26,7 +26,7 @@ internal struct OperationRecord
     /// <summary>Page number of the queue; 0 for a bulk change of all queues.</summary>
     public uint Queue;
 
-    /// <summary>The command that started the operation.</summary>
+    /// <summary>The command that started the operation, or <see cref="CommandType.StopMove"/> for a stopped move.</summary>
     public CommandType Type;
     public BulkAction Action;
     public OperationPhase Phase;

@@ -94,6 +94,8 @@ internal sealed class Operations
         return operation.Number == id.Number;
     }
 
+    public RunningOperation? FindRunning(ulong number) => _running.Find(operation => operation.Record.Number == number);
+
     /// <summary>Returns whether an unfinished purge, redrive or bulk change targets this specific queue.</summary>
     public bool AnyFor(PageNumber queue)
     {

@@ -30,8 +30,17 @@ internal sealed class Cluster(RetryingRequests requests)
             callerGone
         );
         if (!read.Decided)
-            throw new SqsException(SqsError.Unavailable("Timed out waiting for a leader."));
+            throw new SqsException(SqsError.NoLeader);
         return read.Found ? QueueState.Read(queue, read.Result.Span) : QueueState.Empty(queue);
+    }
+
+    /// <summary>Merges changes into a queue's settings, and creates the queue if it does not exist.</summary>
+    public async Task ConfigureQueueAsync(Caller caller, byte[] queue, SettingsPatch patch, CancellationToken callerGone)
+    {
+        QueueSettingsChange change = patch.ToChange(queue);
+        ResourceOutcome result = await requests.SubmitAsync(() => Services.Queues.ConfigureAsync(caller, change), callerGone);
+        if (ErrorOf(result.Outcome) is { } error)
+            throw new SqsException(error);
     }
 
     /// <summary>Converts an outcome to an SQS error. Returns null if the command succeeded.</summary>

@@ -29,6 +29,10 @@ public sealed record SqsError(int Status, string Name, string Message)
 
     public bool IsSenderFault => Status < 500;
 
+    public static SqsError NoLeader { get; } = Unavailable("Timed out waiting for a leader.");
+
+    public static SqsError Unsupported(string message) => new(400, "UnsupportedOperation", message);
+
     public static SqsError Invalid(string message) => new(400, "InvalidParameterValue", message);
 
     public static SqsError Missing(string parameter) =>

@@ -39,6 +39,8 @@ public sealed class AwsSdkTests(TestNode node) : IClassFixture<TestNode>, IDispo
                 .Single((await _sqs.ReceiveMessageAsync(new ReceiveMessageRequest(queue) { WaitTimeSeconds = 10 })).Messages)
                 .Body
         );
+        var tasks = new ListMessageMoveTasksRequest { SourceArn = arn };
+        Assert.Equal(1, Assert.Single((await _sqs.ListMessageMoveTasksAsync(tasks)).Results).ApproximateNumberOfMessagesMoved);
     }
 
     [Fact]

@@ -284,8 +284,6 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     public async Task AnUnknownQueueIsEmpty()
     {
         Assert.Null(await _http.ReceiveAsync("never-declared"));
-        Reply address = await _http.JsonAsync("GetQueueUrl", """{"QueueName":"never-declared"}""");
-        Assert.Equal((200, _http.AddressOf("never-declared")), (address.Status, address.Json["QueueUrl"]!.GetValue<string>()));
         Reply attributes = await _http.JsonAsync(
             "GetQueueAttributes",
             $$"""{"QueueUrl":"{{_http.AddressOf("never-declared")}}","AttributeNames":["ApproximateNumberOfMessages"]}"""

@@ -23,11 +23,16 @@ public sealed class OutageTests
         await nodes.StopAsync(2);
         Task<Reply> refused = http.JsonAsync("SendMessage", """{"QueueUrl":"early","MessageBody":"it may still be sent"}""");
         Task<Reply> inForm = http.FormAsync("Action=DeleteMessage&QueueUrl=q&ReceiptHandle=0000000000000g000000000001.1");
+        Task<Reply> unconfirmed = http.JsonAsync("GetQueueUrl", """{"QueueName":"q"}""");
 
         // These actions succeed without a leader, because they are served from the node's local state.
         Assert.Contains("/before", (await http.JsonAsync("ListQueues", "{}")).Text, StringComparison.Ordinal);
-        Assert.Equal(200, (await http.JsonAsync("GetQueueUrl", """{"QueueName":"q"}""")).Status);
-        Assert.Equal(200, (await http.JsonAsync("GetQueueAttributes", """{"QueueUrl":"q","AttributeNames":["All"]}""")).Status);
+        Assert.Equal(200, (await http.JsonAsync("GetQueueUrl", """{"QueueName":"before"}""")).Status);
+        Assert.Equal(
+            200,
+            (await http.JsonAsync("GetQueueAttributes", """{"QueueUrl":"before","AttributeNames":["All"]}""")).Status
+        );
+        Assert.Equal("0", await http.AttributeAsync("q", "ApproximateNumberOfMessages"));
 
         // A receive returns no messages, but only after a delay, so that the client does not poll in a tight loop.
         var time = Stopwatch.StartNew();
@@ -45,6 +50,8 @@ public sealed class OutageTests
             (503, "Receiver", "ServiceUnavailable"),
             ((await inForm).Status, (await inForm).Xml("Type"), (await inForm).Xml("Code"))
         );
+        // Only a leader can confirm that a queue does not exist.
+        Assert.Equal("ServiceUnavailable", await unconfirmed.ErrorAsync());
 
         Task<Reply>[] held =
         [

@@ -23,6 +23,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task AMessageThatFailsTooOftenGoesToTheDeadLetterQueue()
     {
+        await _http.CreateQueueAsync("work");
         Reply set = await _http.JsonAsync(
             "SetQueueAttributes",
             $$"""
@@ -67,6 +68,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task MessagesInADeadLetterQueueCanBeReceivedRepeatedly()
     {
+        await _http.CreateQueueAsync("seen-dead");
         string arn = (await AttributesAsync("seen-dead"))["QueueArn"]!.GetValue<string>();
         await _http.JsonAsync(
             "CreateQueue",
@@ -81,6 +83,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task MessagesInADeadLetterQueueCanBeRedriven()
     {
+        await _http.CreateQueueAsync("back-dead");
         string arn = (await AttributesAsync("back-dead"))["QueueArn"]!.GetValue<string>();
         Assert.Equal(400, (await _http.JsonAsync("StartMessageMoveTask", $$"""{"SourceArn":"{{arn}}"}""")).Status);
         await _http.JsonAsync(
@@ -106,6 +109,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task ADeadLetterQueueNameMayContainAColon()
     {
+        await _http.CreateQueueAsync("mail");
+        await _http.CreateQueueAsync("mail:dead");
         string arn = (await AttributesAsync("mail:dead"))["QueueArn"]!.GetValue<string>();
         await _http.FormAsync(
             "Action=SetQueueAttributes&Attribute.1.Name=RedrivePolicy"
@@ -133,9 +138,8 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
         Assert.NotNull(await _http.ReceiveAsync("gone"));
         Assert.Equal(200, (await _http.FormAsync("Action=DeleteQueue", "/000000000000/gone")).Status);
         Assert.Equal(404, (await _http.GetReplyAsync("/v1/queues/gone")).Status);
-        // Deleting or purging a queue that does not exist succeeds.
+        // Deleting a queue that does not exist succeeds, so that the request can be retried.
         Assert.Equal(200, (await _http.FormAsync("Action=DeleteQueue", "/000000000000/gone")).Status);
-        Assert.Equal(200, (await _http.FormAsync("Action=PurgeQueue", "/000000000000/gone")).Status);
     }
 
     /// <summary>

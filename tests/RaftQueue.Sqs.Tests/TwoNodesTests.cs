@@ -33,6 +33,19 @@ public sealed class TwoNodesTests
                 $$"""{"QueueUrl":"made-{{i}}.fifo","MessageBody":"m","MessageGroupId":"g"}"""
             );
             Assert.True(sent.Status == 200, sent.Text);
+
+            await creator.CreateQueueAsync($"found-{i}");
+            Assert.Null(await sender.CallAsync("GetQueueUrl", new { QueueName = $"found-{i}" }).ErrorAsync());
+            await creator.CreateQueueAsync($"listed-{i}");
+            Assert.Contains($"/listed-{i}\"", (await sender.JsonAsync("ListQueues", "{}")).Text, StringComparison.Ordinal);
+            string source = QueueCalls.ArnOf($"found-{i}");
+            await creator.CallAsync(
+                "StartMessageMoveTask",
+                new { SourceArn = source, DestinationArn = QueueCalls.ArnOf($"listed-{i}") }
+            );
+            Assert.Single(
+                (await sender.CallAsync("ListMessageMoveTasks", new { SourceArn = source })).Json["Results"]!.AsArray()
+            );
         }
     }
 }

@@ -11,39 +11,54 @@ using RaftQueue.Sqs.Queues;
 namespace RaftQueue.Sqs.Actions;
 
 /// <summary>
-/// The actions on queues and their attributes. A queue that was never created is treated as empty, because clients exit when they
-/// learn that a queue does not exist.
+/// The actions on queues and their attributes. Some clients exit when they learn that a queue does not exist. Its absence is
+/// therefore confirmed with the leader, and a queue whose URL was returned remains when it runs empty.
 /// </summary>
 internal static class QueueActions
 {
-    private const long DefaultLeaseMs = 30_000;
-
     public static async Task<Action<ReplyWriter>> CreateAsync(ActionContext context)
     {
         byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
+        IReadOnlyList<KeyValuePair<string, string>> attributes = context.Fields.Pairs("Attributes", "Attribute");
         var patch = new SettingsPatch();
+        QueueAttributes.Set(attributes, queue, context.Limits, patch);
         QueueState before = await context.Cluster.ReadQueueAsync(
             context.Caller,
             queue,
             ReadConsistency.Linearizable,
             context.CallerGone
         );
-        // Store at least one setting (the default lease time), because a queue without settings is removed automatically when its
-        // last message is gone.
-        if (before.Settings.Defaults.LeaseMs is null)
-            patch.SetDefault("leaseMs", DefaultLeaseMs);
-        if (before.StoredAttribute(QueueAttributes.Created) is null)
+        QueueAttributes.ThrowIfDifferent(before, attributes, context.Limits);
+        if (before.IsCreated)
+        {
+            patch = new SettingsPatch();
+        }
+        else
+        {
             Stamp(context, patch, QueueAttributes.Created);
+            if (before.Settings.Defaults.LeaseMs is null && !attributes.Any(static one => one.Key == "VisibilityTimeout"))
+                patch.SetDefault("leaseMs", QueueAttributes.DefaultLeaseMs);
+        }
+
         QueueTags.Add(context.Fields.Pairs("tags", "Tag"), patch);
-        await SetAttributesAsync(context, queue, patch);
+        await SetAttributesAsync(context, queue, attributes, patch);
         return AddressOf(context, queue);
     }
 
     public static async Task<Action<ReplyWriter>> SetAttributesAsync(ActionContext context)
     {
-        await SetAttributesAsync(context, context.Queue(), new SettingsPatch());
+        byte[] queue = context.Queue();
+        IReadOnlyList<KeyValuePair<string, string>> attributes = context.Fields.Pairs("Attributes", "Attribute");
+        var patch = new SettingsPatch();
+        QueueAttributes.Set(attributes, queue, context.Limits, patch);
+        await RequireAsync(context, queue, ReadConsistency.Linearizable);
+        await SetAttributesAsync(context, queue, attributes, patch);
         return SqsAction.WriteNothing;
     }
+
+    /// <summary>Rejects AddPermission and RemovePermission, because queue policies are not enforced.</summary>
+    public static Task<Action<ReplyWriter>> RejectPermissionAsync(ActionContext context) =>
+        throw new SqsException(SqsError.Unsupported("Queue permissions are not supported. The cluster's token controls access."));
 
     /// <summary>Deletes the queue with all its messages, including those in flight.</summary>
     public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
@@ -63,6 +78,7 @@ internal static class QueueActions
     public static async Task<Action<ReplyWriter>> PurgeAsync(ActionContext context)
     {
         byte[] queue = context.Queue();
+        await RequireAsync(context, queue);
         RetryingRequests requests = context.Cluster.Requests;
         ThrowUnlessCleared(
             await requests.SubmitAsync(
@@ -81,17 +97,56 @@ internal static class QueueActions
         return SqsAction.WriteNothing;
     }
 
-    public static Task<Action<ReplyWriter>> GetAddressAsync(ActionContext context) =>
-        Task.FromResult(AddressOf(context, QueueAddress.Checked(context.Fields.Required("QueueName"))));
+    public static async Task<Action<ReplyWriter>> GetAddressAsync(ActionContext context)
+    {
+        byte[] queue = QueueAddress.Checked(context.Fields.Required("QueueName"));
+        QueueState known = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
+        if (!known.IsPermanent)
+            await MakePermanentAsync(context, await RequireAsync(context, queue, ReadConsistency.Linearizable));
+        return AddressOf(context, queue);
+    }
 
     public static async Task<Action<ReplyWriter>> GetAttributesAsync(ActionContext context)
     {
         byte[] queue = context.Queue();
         IReadOnlyList<string> requested = context.Fields.Texts("AttributeNames", "AttributeName");
-        QueueState state = await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone);
+        QueueAttributes.ThrowIfUnknown(requested);
+        QueueState state =
+            requested.Count > 0 && requested.All(QueueAttributes.IsCount)
+                ? await context.Cluster.ReadQueueAsync(context.Caller, queue, ReadConsistency.Stale, context.CallerGone)
+                : await RequireAsync(context, queue);
         IReadOnlyList<KeyValuePair<string, string>> attributes = QueueAttributes.Of(state, requested, context.Limits);
         return reply => reply.Pairs("Attributes", "Attribute", attributes);
     }
+
+    /// <summary>
+    /// Reads a queue, and throws QueueDoesNotExist if the leader confirms that it is absent. An action that changes settings must
+    /// use a linearizable read, because the change would recreate a queue that was deleted through another node.
+    /// </summary>
+    public static async Task<QueueState> RequireAsync(
+        ActionContext context,
+        byte[] queue,
+        ReadConsistency consistency = ReadConsistency.Stale
+    )
+    {
+        QueueState state = await context.Cluster.ReadQueueAsync(context.Caller, queue, consistency, context.CallerGone);
+        if (state.Exists)
+            return state;
+        return consistency == ReadConsistency.Linearizable
+            ? throw new SqsException(new SqsError(400, "QueueDoesNotExist", "The specified queue does not exist."))
+            : await RequireAsync(context, queue, ReadConsistency.Linearizable);
+    }
+
+    /// <summary>Prevents the automatic removal of a queue. <paramref name="queue"/> must come from a linearizable read.</summary>
+    public static Task MakePermanentAsync(ActionContext context, QueueState queue) =>
+        queue.IsPermanent
+            ? Task.CompletedTask
+            : context.Cluster.ConfigureQueueAsync(
+                context.Caller,
+                Encoding.ASCII.GetBytes(queue.Name),
+                SettingsPatch.EmptyDefaults(),
+                context.CallerGone
+            );
 
     private static Action<ReplyWriter> AddressOf(ActionContext context, byte[] queue) =>
         reply => reply.Text("QueueUrl", QueueAddress.Of(context.Request.BaseAddress, Encoding.ASCII.GetString(queue)));
@@ -102,10 +157,13 @@ internal static class QueueActions
             (context.Cluster.Requests.UnixMs / 1000).ToString(CultureInfo.InvariantCulture)
         );
 
-    private static async Task SetAttributesAsync(ActionContext context, byte[] queue, SettingsPatch patch)
+    private static async Task SetAttributesAsync(
+        ActionContext context,
+        byte[] queue,
+        IReadOnlyList<KeyValuePair<string, string>> attributes,
+        SettingsPatch patch
+    )
     {
-        IReadOnlyList<KeyValuePair<string, string>> attributes = context.Fields.Pairs("Attributes", "Attribute");
-        QueueAttributes.Set(attributes, queue, context.Limits, patch);
         await ChangeAsync(context, queue, patch);
         string? redrive = attributes.LastOrDefault(static one => one.Key == "RedrivePolicy").Value;
         if (!string.IsNullOrEmpty(redrive))
@@ -157,13 +215,6 @@ internal static class QueueActions
         if (patch.IsEmpty)
             return;
         Stamp(context, patch, QueueAttributes.Modified);
-        QueueSettingsChange change = patch.ToChange(queue);
-        QueueService queues = context.Cluster.Services.Queues;
-        ResourceOutcome result = await context.Cluster.Requests.SubmitAsync(
-            () => queues.ConfigureAsync(context.Caller, change),
-            context.CallerGone
-        );
-        if (Cluster.ErrorOf(result.Outcome) is { } error)
-            throw new SqsException(error);
+        await context.Cluster.ConfigureQueueAsync(context.Caller, queue, patch, context.CallerGone);
     }
 }

@@ -6,71 +6,122 @@ using RaftQueue.Sqs.Queues;
 
 namespace RaftQueue.Sqs.Actions;
 
-/// <summary>Lists queue names from this node's local state.</summary>
+/// <summary>The actions that list queues.</summary>
 internal static class QueueListing
 {
     private const int PageRows = 1000;
+    private const int MaxConcurrentChanges = 64;
+
+    /// <summary>How long ListQueues waits for a leader before it uses this node's local state.</summary>
+    private static readonly TimeSpan LeaderWait = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Lists queues. Without <c>MaxResults</c> it returns all of them, because most clients never request a second page.
+    /// Lists queues and makes them permanent. That requires a leader, so without one only the queues that are already permanent
+    /// are listed. The action does not fail in that case, because Celery calls it on startup and exits on an error.
     /// </summary>
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         string prefix = context.Fields.Text("QueueNamePrefix") ?? "";
-        int maxResults = (int)(context.Fields.Number("MaxResults", 1, PageRows) ?? int.MaxValue - 1);
-        string after = context.Fields.Text("NextToken") ?? "";
-        var names = new List<string>();
-        for (bool hasMore = true; hasMore && names.Count <= maxResults; )
-        {
-            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after);
-            names.AddRange(rows.Select(static row => row.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal)));
-            if (rows.Count > 0)
-                after = rows[^1].Name;
-        }
+        bool isCurrent = await TryCatchUpBrieflyAsync(context);
+        (List<QueueState> queues, string? next) = await ReadPageAsync(context, queue =>
+            queue.Name.StartsWith(prefix, StringComparison.Ordinal) && (isCurrent || queue.IsPermanent)
+        );
+        foreach (QueueState[] chunk in queues.Where(static queue => !queue.IsPermanent).Chunk(MaxConcurrentChanges))
+            await Task.WhenAll(chunk.Select(queue => QueueActions.MakePermanentAsync(context, queue)));
+        return WritePage(context, "QueueUrls", queues, next);
+    }
 
-        string? next = names.Count > maxResults ? names[maxResults - 1] : null;
-        return reply =>
-        {
-            reply.Texts(
-                "QueueUrls",
-                "QueueUrl",
-                names.Take(maxResults).Select(name => QueueAddress.Of(context.Request.BaseAddress, name))
-            );
-            reply.TextIfAny("NextToken", next);
-        };
+    public static async Task<Action<ReplyWriter>> ListSourcesAsync(ActionContext context)
+    {
+        byte[] deadLetterQueue = context.Queue();
+        await CatchUpAsync(context);
+        await QueueActions.RequireAsync(context, deadLetterQueue);
+        (List<QueueState> queues, string? next) = await ReadPageAsync(context, queue => IsSourceOf(queue, deadLetterQueue));
+        return WritePage(context, "queueUrls", queues, next);
     }
 
     /// <summary>Returns the queues that use the given queue as their dead-letter queue.</summary>
-    public static async Task<IReadOnlyList<string>> SourcesOfAsync(ActionContext context, byte[] deadLetterQueue)
+    public static async Task<IReadOnlyList<string>> SourcesOfAsync(ActionContext context, byte[] deadLetterQueue) =>
+        [.. (await ReadAllAsync(context)).Where(queue => IsSourceOf(queue, deadLetterQueue)).Select(static queue => queue.Name)];
+
+    /// <summary>Returns all queues, including every change that completed before the call.</summary>
+    public static async Task<IReadOnlyList<QueueState>> ReadAllAsync(ActionContext context)
     {
-        var sources = new List<string>();
-        string after = "";
-        for (bool hasMore = true; hasMore; )
+        await CatchUpAsync(context);
+        return await ReadAsync(context, after: "", static _ => true, int.MaxValue);
+    }
+
+    private static bool IsSourceOf(QueueState queue, byte[] deadLetterQueue) =>
+        queue.Settings.DeadLetterQueue.AsSpan().SequenceEqual(deadLetterQueue);
+
+    private static async Task CatchUpAsync(ActionContext context)
+    {
+        if (!await context.Cluster.Requests.TryCatchUpAsync(context.Caller, context.CallerGone))
+            throw new SqsException(SqsError.NoLeader);
+    }
+
+    private static async Task<bool> TryCatchUpBrieflyAsync(ActionContext context)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.CallerGone);
+        timeout.CancelAfter(LeaderWait);
+        try
         {
-            (IReadOnlyList<NamedRows.Row> rows, hasMore) = await ReadAsync(context, after);
-            sources.AddRange(
-                rows.Where(row =>
-                        QueueState.Read([], row.Encoded.Span).Settings.DeadLetterQueue.AsSpan().SequenceEqual(deadLetterQueue)
-                    )
-                    .Select(static row => row.Name)
+            return await context.Cluster.Requests.TryCatchUpAsync(context.Caller, timeout.Token).WaitAsync(timeout.Token);
+        }
+        catch (OperationCanceledException) when (!context.CallerGone.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    private static Action<ReplyWriter> WritePage(ActionContext context, string field, List<QueueState> queues, string? next) =>
+        reply =>
+        {
+            reply.Texts(field, "QueueUrl", queues.Select(queue => QueueAddress.Of(context.Request.BaseAddress, queue.Name)));
+            reply.TextIfAny("NextToken", next);
+        };
+
+    /// <summary>
+    /// Reads the requested page of matching queues. Without <c>MaxResults</c> it contains all of them, because most clients never
+    /// request a second page.
+    /// </summary>
+    private static async Task<(List<QueueState> Queues, string? Next)> ReadPageAsync(
+        ActionContext context,
+        Func<QueueState, bool> matches
+    )
+    {
+        int maxResults = (int)(context.Fields.Number("MaxResults", 1, PageRows) ?? int.MaxValue - 1);
+        List<QueueState> queues = await ReadAsync(context, context.Fields.Text("NextToken") ?? "", matches, maxResults + 1);
+        return queues.Count > maxResults ? (queues[..maxResults], queues[maxResults - 1].Name) : (queues, null);
+    }
+
+    /// <summary>Reads matching queues from this node's state until it has at least <paramref name="count"/> of them.</summary>
+    private static async Task<List<QueueState>> ReadAsync(
+        ActionContext context,
+        string after,
+        Func<QueueState, bool> matches,
+        int count
+    )
+    {
+        var queues = new List<QueueState>();
+        for (bool hasMore = true; hasMore && queues.Count < count; )
+        {
+            ReadOutcome[] reads = await context.Cluster.Services.Queues.ListAsync(
+                context.Caller,
+                ReadConsistency.Stale,
+                Encoding.UTF8.GetBytes(after),
+                PageRows
+            );
+            if (Array.Exists(reads, static read => !read.Decided))
+                throw new SqsException(SqsError.Unavailable("This node has no state yet."));
+            (IReadOnlyList<NamedRows.Row> rows, hasMore) = NamedRows.Merge(reads, PageRows);
+            queues.AddRange(
+                rows.Select(static row => QueueState.Read(Encoding.ASCII.GetBytes(row.Name), row.Encoded.Span)).Where(matches)
             );
             if (rows.Count > 0)
                 after = rows[^1].Name;
         }
 
-        return sources;
-    }
-
-    private static async Task<(IReadOnlyList<NamedRows.Row> Rows, bool HasMore)> ReadAsync(ActionContext context, string after)
-    {
-        ReadOutcome[] reads = await context.Cluster.Services.Queues.ListAsync(
-            context.Caller,
-            ReadConsistency.Stale,
-            Encoding.UTF8.GetBytes(after),
-            PageRows
-        );
-        if (Array.Exists(reads, static read => !read.Decided))
-            throw new SqsException(SqsError.Unavailable("This node has no state yet."));
-        return NamedRows.Merge(reads, PageRows);
+        return queues;
     }
 }

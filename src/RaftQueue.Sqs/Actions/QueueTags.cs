@@ -15,6 +15,7 @@ internal static class QueueTags
         byte[] queue = context.Queue();
         var patch = new SettingsPatch();
         Add(context.Fields.Pairs("Tags", "Tag"), patch);
+        await QueueActions.RequireAsync(context, queue, ReadConsistency.Linearizable);
         await QueueActions.ChangeAsync(context, queue, patch);
         return SqsAction.WriteNothing;
     }
@@ -25,18 +26,14 @@ internal static class QueueTags
         var patch = new SettingsPatch();
         foreach (string key in context.Fields.Texts("TagKeys", "TagKey"))
             patch.SetHeader(QueueState.TagPrefix + key, null);
+        await QueueActions.RequireAsync(context, queue, ReadConsistency.Linearizable);
         await QueueActions.ChangeAsync(context, queue, patch);
         return SqsAction.WriteNothing;
     }
 
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
-        QueueState state = await context.Cluster.ReadQueueAsync(
-            context.Caller,
-            context.Queue(),
-            ReadConsistency.Stale,
-            context.CallerGone
-        );
+        QueueState state = await QueueActions.RequireAsync(context, context.Queue());
         return reply => reply.Pairs("Tags", "Tag", state.Tags);
     }
 

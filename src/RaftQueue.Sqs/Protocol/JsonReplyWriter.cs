@@ -41,6 +41,8 @@ internal sealed class JsonReplyWriter : ReplyWriter
 
     public override void Text(string name, string value) => _json.WriteString(name, value);
 
+    public override void Number(string name, long value) => _json.WriteNumber(name, value);
+
     public override void Flag(string name, bool value) => _json.WriteBoolean(name, value);
 
     public override void Texts(string inJson, string inXml, IEnumerable<string> values)

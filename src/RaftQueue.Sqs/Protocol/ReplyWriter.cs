@@ -8,6 +8,8 @@ internal abstract class ReplyWriter
 {
     public abstract void Text(string name, string value);
 
+    public abstract void Number(string name, long value);
+
     public abstract void Flag(string name, bool value);
 
     public abstract void Texts(string inJson, string inXml, IEnumerable<string> values);

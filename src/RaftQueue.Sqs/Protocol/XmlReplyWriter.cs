@@ -44,6 +44,8 @@ internal sealed class XmlReplyWriter : ReplyWriter
     /// <summary>Replaces invalid characters, because jobs from the HTTP API may contain text that XML cannot represent.</summary>
     public override void Text(string name, string value) => _xml.WriteElementString(name, MessageText.Sanitize(value));
 
+    public override void Number(string name, long value) => _xml.WriteElementString(name, XmlConvert.ToString(value));
+
     public override void Flag(string name, bool value) => _xml.WriteElementString(name, value ? "true" : "false");
 
     public override void Texts(string inJson, string inXml, IEnumerable<string> values)

@@ -20,7 +20,9 @@ internal static class QueueAddress
     public static byte[] Parse(string address) => Checked(Uri.UnescapeDataString(address[(address.LastIndexOf('/') + 1)..]));
 
     /// <summary>Returns the queue name in an ARN. The name may contain colons.</summary>
-    public static byte[] ParseArn(string arn) => Checked(arn.Split(':', ArnParts)[^1]);
+    public static byte[] ParseArn(string arn) => Checked(NameInArn(arn));
+
+    public static string NameInArn(string arn) => arn.Split(':', ArnParts)[^1];
 
     /// <summary>Validates a queue name and returns it in UTF-8.</summary>
     public static byte[] Checked(string name)

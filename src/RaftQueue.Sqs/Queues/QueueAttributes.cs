@@ -14,9 +14,9 @@ internal static class QueueAttributes
     public const string ContentBasedDeduplication = "ContentBasedDeduplication";
     public const string DeduplicationScope = "DeduplicationScope";
     public const string Modified = "LastModifiedTimestamp";
+    public const long DefaultLeaseMs = 30_000;
 
     private const string MessageSize = "MaximumMessageSize";
-    private const long DefaultLeaseMs = 30_000;
 
     private static readonly string[] Stored =
     [
@@ -89,7 +89,7 @@ internal static class QueueAttributes
                     break;
                 case Fifo:
                     // FifoQueue is only validated, not stored, because the .fifo suffix of the name determines the queue type.
-                    if (value != (QueueState.IsFifoName(queue) ? "true" : "false"))
+                    if (!value.Equals(QueueState.IsFifoName(queue) ? "true" : "false", StringComparison.OrdinalIgnoreCase))
                         throw InvalidName(value);
                     break;
                 default:
@@ -98,7 +98,7 @@ internal static class QueueAttributes
                         || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
                     if (!isStored)
                         throw UnknownName(name);
-                    if (!Protocol.MessageText.IsValid(value))
+                    if (!Protocol.MessageText.IsValid(value) || (value.Length > 0 && !AttributeValues.IsValid(name, value)))
                         throw InvalidValue(name, value);
                     patch.SetHeader(QueueState.AttributePrefix + name, value.Length == 0 ? null : value);
                     break;
@@ -106,20 +106,48 @@ internal static class QueueAttributes
         }
     }
 
-    /// <summary>Returns the requested attributes. <c>All</c> selects every attribute.</summary>
-    public static IReadOnlyList<KeyValuePair<string, string>> Of(
+    /// <summary>
+    /// Throws QueueNameExists if one of the validated attributes contradicts the queue. An attribute that is not set matches
+    /// Amazon's default, or any value if CreateQueue was never called for the queue.
+    /// </summary>
+    public static void ThrowIfDifferent(
         QueueState queue,
-        IReadOnlyList<string> requested,
+        IReadOnlyList<KeyValuePair<string, string>> attributes,
         SqsLimits limits
     )
+    {
+        foreach ((string name, string value) in attributes.Where(static one => one.Key != Fifo))
+        {
+            bool matches =
+                AttributeValues.AreEquivalent(name, value, ValueOf(queue, name, limits) ?? "")
+                || (
+                    !IsSet(queue, name)
+                    && (!queue.IsCreated || AttributeValues.AreEquivalent(name, value, AttributeValues.AmazonDefaultOf(name)))
+                );
+            if (!matches)
+                throw new SqsException(
+                    new SqsError(400, "QueueNameExists", $"The queue already exists with a different value for {name}.")
+                );
+        }
+    }
+
+    public static void ThrowIfUnknown(IReadOnlyList<string> requested)
     {
         foreach (string attribute in requested)
         {
             if (attribute != "All" && !Reported.Contains(attribute, StringComparer.Ordinal))
                 throw UnknownName(attribute);
         }
+    }
 
-        return
+    public static bool IsCount(string attribute) => attribute.StartsWith("ApproximateNumberOfMessages", StringComparison.Ordinal);
+
+    /// <summary>Returns the requested attributes. <c>All</c> selects every attribute.</summary>
+    public static IReadOnlyList<KeyValuePair<string, string>> Of(
+        QueueState queue,
+        IReadOnlyList<string> requested,
+        SqsLimits limits
+    ) =>
         [
             .. from attribute in requested.Contains("All", StringComparer.Ordinal)
                 ? Reported
@@ -128,7 +156,16 @@ internal static class QueueAttributes
             where value is not null
             select KeyValuePair.Create(attribute, value),
         ];
-    }
+
+    private static bool IsSet(QueueState queue, string attribute) =>
+        attribute switch
+        {
+            "VisibilityTimeout" => queue.Settings.Defaults.LeaseMs is not null,
+            "DelaySeconds" => queue.Settings.Defaults.DelayMs is not null,
+            "MessageRetentionPeriod" => queue.Settings.Defaults.ExpireAfterMs is not null,
+            "RedrivePolicy" => queue.Settings.DeadLetterQueue is not null,
+            _ => queue.StoredAttribute(attribute) is not null,
+        };
 
     private static string? ValueOf(QueueState queue, string attribute, SqsLimits limits) =>
         attribute switch
@@ -148,6 +185,8 @@ internal static class QueueAttributes
             "RedrivePolicy" => RedrivePolicy.Of(queue),
             Fifo => queue.IsFifo ? "true" : null,
             ContentBasedDeduplication when queue.IsFifo => queue.IsTrue(attribute) ? "true" : "false",
+            DeduplicationScope or "FifoThroughputLimit" when queue.IsFifo => queue.StoredAttribute(attribute)
+                ?? AttributeValues.AmazonDefaultOf(attribute),
             ReceiveWait => queue.StoredAttribute(attribute) ?? "0",
             _ => queue.StoredAttribute(attribute),
         };
@@ -158,6 +197,7 @@ internal static class QueueAttributes
         if (policy?.DeadLetterQueue.AsSpan().SequenceEqual(queue) == true)
             throw InvalidValue("RedrivePolicy", value);
         patch.Set("deadLetterQueue", policy is null ? null : System.Text.Encoding.ASCII.GetString(policy.DeadLetterQueue));
+        patch.SetHeader(QueueState.AttributePrefix + RedrivePolicy.ArnAttribute, policy?.Arn);
         patch.SetDefault("maxAttempts", policy?.MaxReceives);
     }
 

@@ -23,6 +23,12 @@ internal sealed class QueueState
     /// <summary>Gets whether the queue exists in the state that was read, which may be stale.</summary>
     public bool Exists { get; private init; }
 
+    /// <summary>Gets whether the queue has settings. A queue without any is removed when its last job is gone.</summary>
+    public bool IsPermanent { get; private init; }
+
+    /// <summary>Gets whether CreateQueue was called for the queue. A send or the HTTP API can also create it.</summary>
+    public bool IsCreated => StoredAttribute(QueueAttributes.Created) is not null;
+
     public string Name => Encoding.ASCII.GetString(_name);
 
     /// <summary>Gets whether this is a FIFO queue, whose messages are grouped, deduplicated and delivered in order.</summary>
@@ -75,6 +81,7 @@ internal sealed class QueueState
         return new QueueState(name)
         {
             Exists = true,
+            IsPermanent = !new MessagePackReader(view.Settings).TryReadMapHeader(out int count) || count > 0,
             Settings = settings,
             Visible = view.CountOf(JobState.Ready) + view.CountOf(JobState.Blocked),
             InFlight = view.CountOf(JobState.Leased),

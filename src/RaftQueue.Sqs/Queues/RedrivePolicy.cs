@@ -8,8 +8,11 @@ namespace RaftQueue.Sqs.Queues;
 /// The SQS redrive policy of a queue: a message moves to the dead-letter queue after it has been received <c>MaxReceives</c>
 /// times.
 /// </summary>
-internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
+internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives, string Arn)
 {
+    /// <summary>The stored attribute that preserves the region and account in the ARN, which clients compare.</summary>
+    public const string ArnAttribute = "DeadLetterTargetArn";
+
     private const long MaxAttempts = 1_000_000;
 
     /// <summary>Parses <c>{"deadLetterTargetArn":"…","maxReceiveCount":5}</c>. Some clients send the count as a string.</summary>
@@ -20,13 +23,14 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
             using JsonDocument document = JsonDocument.Parse(json);
             JsonElement root = document.RootElement;
             JsonElement count = root.GetProperty("maxReceiveCount");
-            byte[] queue = QueueAddress.ParseArn(root.GetProperty("deadLetterTargetArn").GetString() ?? "");
+            string arn = root.GetProperty("deadLetterTargetArn").GetString() ?? "";
+            byte[] queue = QueueAddress.ParseArn(arn);
             string text = count.ValueKind == JsonValueKind.String ? count.GetString()! : count.GetRawText();
             if (
                 long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long maxReceives)
                 && maxReceives is >= 1 and <= MaxAttempts
             )
-                return new RedrivePolicy(queue, maxReceives);
+                return new RedrivePolicy(queue, maxReceives, arn);
         }
         catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
         {
@@ -41,12 +45,21 @@ internal sealed record RedrivePolicy(byte[] DeadLetterQueue, long MaxReceives)
     {
         if (queue.Settings is not { DeadLetterQueue: { } deadLetterQueue, Defaults.MaxAttempts: { } maxReceives })
             return null;
-        string arn = QueueAddress.ArnOf(Encoding.ASCII.GetString(deadLetterQueue));
+        // The stored ARN is outdated if the dead-letter queue was changed through the HTTP API.
+        string name = Encoding.ASCII.GetString(deadLetterQueue);
+        JsonEncodedText arn = JsonEncodedText.Encode(
+            queue.StoredAttribute(ArnAttribute) is { } written && QueueAddress.NameInArn(written) == name
+                ? written
+                : QueueAddress.ArnOf(name)
+        );
         return string.Create(
             CultureInfo.InvariantCulture,
             $$"""{"deadLetterTargetArn":"{{arn}}","maxReceiveCount":{{maxReceives}}}"""
         );
     }
+
+    public bool IsEquivalentTo(RedrivePolicy other) =>
+        MaxReceives == other.MaxReceives && DeadLetterQueue.AsSpan().SequenceEqual(other.DeadLetterQueue);
 
     private static SqsException Invalid(string json) =>
         new(

@@ -13,6 +13,17 @@ internal sealed class SettingsPatch
 
     public bool IsEmpty => _queue.Count + _defaults.Count + _headers.Count == 0;
 
+    /// <summary>
+    /// Returns a patch that adds an empty map of defaults. The queue then has settings, but its jobs are not affected and no
+    /// concurrent change is overwritten.
+    /// </summary>
+    public static SettingsPatch EmptyDefaults()
+    {
+        var patch = new SettingsPatch();
+        patch._queue["defaults"] = new Dictionary<string, object?>(StringComparer.Ordinal);
+        return patch;
+    }
+
     /// <summary>Sets a queue setting to a number or a string.</summary>
     public void Set(string name, object? value) => _queue[name] = value;
 

@@ -60,12 +60,8 @@ internal static class CommandText
             case CommandType.Pause or CommandType.Resume:
                 Require.Readable(QueueCommand.TryRead(frame.Body, out QueueCommand pause));
                 return model.PauseQueue(Text(pause.Queue), type == CommandType.Pause, KeyOf(pause.Envelope));
-            case CommandType.Bulk:
-                Require.Readable(BulkCommand.TryRead(frame.Body, out BulkCommand bulk));
-                return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), ViewText.Text(bulk.To));
-            case CommandType.StopMove:
-                Require.Readable(StopMoveCommand.TryRead(frame.Body, out StopMoveCommand stop));
-                return model.StopMove(stop.Operation, KeyOf(stop.Envelope));
+            case CommandType.Bulk or CommandType.StopMove:
+                return OnBulkChange(model, type, frame.Body);
             case CommandType.Change:
                 Require.Readable(ChangeCommand.TryRead(frame.Body, out ChangeCommand change));
                 return model.Change(change.Sequence, change.IfVersion, change.Fields, Plain(change.Job), KeyOf(change.Envelope));
@@ -97,6 +93,18 @@ internal static class CommandText
             default:
                 return OnTokens(model, type, frame.Body);
         }
+    }
+
+    private static string OnBulkChange(JobModel model, CommandType type, ReadOnlySpan<byte> body)
+    {
+        if (type == CommandType.StopMove)
+        {
+            Require.Readable(StopMoveCommand.TryRead(body, out StopMoveCommand stop));
+            return model.StopMove(stop.Operation, KeyOf(stop.Envelope));
+        }
+
+        Require.Readable(BulkCommand.TryRead(body, out BulkCommand bulk));
+        return model.Bulk(bulk.Action, ModelFilter.Of(bulk.Filter), KeyOf(bulk.Envelope), ViewText.Text(bulk.To));
     }
 
     private static string OnSchedule(JobModel model, CommandType type, ReadOnlySpan<byte> body)

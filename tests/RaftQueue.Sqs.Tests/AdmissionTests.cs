@@ -37,6 +37,8 @@ public sealed class AdmissionTests : IAsyncLifetime
             handles.Add(message["ReceiptHandle"]!.GetValue<string>());
         }
 
+        // The last request can still be counted after its response has arrived, and must not be mistaken for a poll.
+        await Eventually.TrueAsync(() => _node.Host.RequestsInFlight == 0 && _node.Host.Connections.Count == 0);
         Task<Reply>[] polls =
         [
             .. Enumerable

@@ -59,6 +59,24 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
         return new ShardOutcomes(outcomes);
     }
 
+    /// <summary>
+    /// Waits until this node's state includes every command that completed before the call. Returns false if a shard has no
+    /// leader.
+    /// </summary>
+    public async Task<bool> TryCatchUpAsync(Caller caller, CancellationToken aborted)
+    {
+        for (int i = 0; i < services.ShardCount; i++)
+        {
+            var shard = new ShardId((ushort)i);
+            ReadOutcome read = await ReadAsync(() => services.Lists.CatchUpAsync(shard, ReadConsistency.Linearizable), aborted)
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                return false;
+        }
+
+        return true;
+    }
+
     /// <summary>Whether the node is stopping, in which case requests are not retried.</summary>
     public bool IsStopping => stopping.IsCancellationRequested;
 

@@ -28,7 +28,7 @@ public sealed class JobLists(Node node) : IDisposable
     public Task<ReadOutcome[]> CatchUpAsync(Caller caller, JobQuery query, ReadConsistency consistency) =>
         Task.WhenAll(node.ShardsOf(query.Queue).Select(shard => CatchUpAsync(shard, consistency).AsTask()));
 
-    private ValueTask<ReadOutcome> CatchUpAsync(ShardId shard, ReadConsistency consistency) =>
+    internal ValueTask<ReadOutcome> CatchUpAsync(ShardId shard, ReadConsistency consistency) =>
         node.ReadAsync(shard, consistency, 0, static (_, _, _) => true);
 
     /// <summary>Returns the next page after a cursor, or null if this node can no longer serve reads.</summary>

@@ -54,6 +54,43 @@ public sealed class MoveTaskTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task AMessageThatHasExpiredIsNotMoved()
+    {
+        await _http.CreateQueueAsync("lapsed-target");
+        await _http.PatchQueueAsync("lapsed", """{"defaults":{"expireAfterMs":1}}""");
+        string id = await _http.SendTextAsync("lapsed", "m");
+        await Eventually.TrueAsync(async () => await _http.StateOfAsync(id) == "dead");
+        await StartAsync(new { SourceArn = ArnOf("lapsed"), DestinationArn = ArnOf("lapsed-target") });
+        Assert.Equal(0, (int)(await AwaitStatusAsync("lapsed", "COMPLETED"))["ApproximateNumberOfMessagesMoved"]!);
+        Assert.Null(await _http.ReceiveAsync("lapsed-target"));
+    }
+
+    [Fact]
+    public async Task ARetriedCallReturnsItsTaskUnchanged()
+    {
+        await _http.CreateQueueAsync("repeated-target");
+        await _http.CreateQueueAsync("repeated");
+        await _http.CallAsync(
+            "SendMessage",
+            new
+            {
+                QueueUrl = "repeated",
+                MessageBody = "m",
+                DelaySeconds = 900,
+            }
+        );
+        string request = $$"""{"SourceArn":"{{ArnOf("repeated")}}","DestinationArn":"{{ArnOf("repeated-target")}}"}""";
+        (string, string) call = ("amz-sdk-invocation-id", Guid.NewGuid().ToString());
+        Reply first = await _http.JsonAsync("StartMessageMoveTask", request, call);
+        JsonNode task = await AwaitStatusAsync("repeated", "COMPLETED");
+        Assert.Equal(1, (int)task["ApproximateNumberOfMessagesMoved"]!);
+
+        Reply second = await _http.JsonAsync("StartMessageMoveTask", request, call);
+        Assert.Equal((200, first.Text), (second.Status, second.Text));
+        Assert.Equal(task.ToJsonString(), (await AwaitStatusAsync("repeated", "COMPLETED")).ToJsonString());
+    }
+
+    [Fact]
     public async Task ARateIsRejected()
     {
         await _http.CreateQueueAsync("rated", new { RedrivePolicy = RedriveTo(ArnOf("rated-dead")) });

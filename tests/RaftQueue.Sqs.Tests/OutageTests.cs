@@ -7,6 +7,34 @@ namespace RaftQueue.Sqs.Tests;
 /// <summary>SQS clients give up quickly when they are rejected, so the server holds their requests during an outage.</summary>
 public sealed class OutageTests
 {
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task AListingSucceedsIfTheLeaderIsLostWhileItMakesQueuesPermanent()
+    {
+        await using var nodes = new PairOfNodes();
+        await nodes.StartAsync(1);
+        await nodes.StartAsync(2);
+        HttpClient http = nodes.Http;
+        await http.CreateQueueAsync("permanent");
+        // The listing needs many rounds of replication for this many implicit queues.
+        foreach (int[] chunk in Enumerable.Range(0, 2000).Chunk(100))
+            await Task.WhenAll(chunk.Select(i => http.SendTextAsync($"implicit-{i:D4}", "m")));
+
+        Task<Reply> listing = http.JsonAsync("ListQueues", "{}");
+        while (!listing.IsCompleted && !await IsPermanentAsync("implicit-0000"))
+            await Task.Yield();
+        await nodes.StopAsync(2);
+        Reply listed = await listing;
+        Assert.True(listed.Status == 200, listed.Text);
+        string[] names = [.. listed.Json["QueueUrls"]!.AsArray().Select(url => url!.ToString().Split('/')[^1])];
+        Assert.Contains("permanent", names);
+        foreach (string name in names.TakeLast(2))
+            Assert.True(await IsPermanentAsync(name), name);
+
+        async Task<bool> IsPermanentAsync(string queue) =>
+            (await http.GetReplyAsync($"/v1/queues/{queue}?consistency=stale")).Json["settings"]!.AsObject().Count > 0;
+    }
+
     /// <summary>
     /// This test is slow because it first waits out the 20 seconds for which a leaderless node holds requests. It then restores
     /// the second node, and a leader must be elected within another 20 seconds.

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftQueue.Server.Tests.Support;
 using RaftQueue.Sqs.Tests.Support;
@@ -61,6 +62,55 @@ public sealed class RetentionTests(TestNode node) : IClassFixture<TestNode>
         Assert.Null(await _http.ReceiveAsync("aged-dead"));
     }
 
-    private Task SetPeriodAsync(string queue) =>
-        _http.PatchQueueAsync(queue, $$"""{"defaults":{"expireAfterMs":{{PeriodMs}} } }""");
+    [Theory]
+    [InlineData("dead", 0)]
+    [InlineData("cancelled", 0)]
+    [InlineData("cancelled", 2)]
+    public async Task AnOperatorsRetryRestartsThePeriod(string state, int earlierReceives)
+    {
+        const int periodMs = 700;
+        string queue = $"retried-{state}-{earlierReceives}";
+        if (state == "dead")
+            await SetPeriodAsync(queue, periodMs);
+        string id = await _http.SendTextAsync(queue, "m");
+        for (int i = 0; i < earlierReceives; i++)
+            await _http.FailNextAsync(queue);
+        await SetPeriodAsync(queue, periodMs);
+        await Task.Delay(periodMs + 50);
+        Assert.Null(await _http.ReceiveAsync(queue));
+        Assert.Equal(state, await _http.StateOfAsync(id));
+
+        var sinceRetry = Stopwatch.StartNew();
+        Assert.Equal(200, (await _http.PostAsync($"/v1/jobs/{id}/retry", "{}")).Status);
+        for (int i = 0; i < 3; i++)
+        {
+            // On a slow machine, the new period can end before the last receive.
+            if (await _http.ReceiveAsync(queue) is { } message)
+                await _http.ChangeVisibilityAsync(queue, message, 0);
+            else
+                Assert.True(sinceRetry.ElapsedMilliseconds >= periodMs - 10, $"Receive {i + 1} returned no message.");
+        }
+
+        await Task.Delay(periodMs + 50);
+        Assert.Null(await _http.ReceiveAsync(queue));
+    }
+
+    [Fact]
+    public async Task AStrandedMessageIsNotRestoredAfterItsOriginalPeriod()
+    {
+        await _http.SetRedrivePolicyAsync("stranded", "stranded-dead");
+        await _http.PatchQueueAsync("stranded-dead", """{"maxJobs":1}""");
+        await _http.SendTextAsync("stranded-dead", "other");
+        string id = await _http.SendTextAsync("stranded", "m");
+        await _http.FailNextAsync("stranded");
+        await Task.Delay(2 * PeriodMs);
+        Assert.Equal(200, (await _http.PostAsync($"/v1/jobs/{id}/retry", "{}")).Status);
+        await _http.FailNextAsync("stranded");
+        await SetPeriodAsync("stranded", 2 * PeriodMs);
+        Assert.Null(await _http.ReceiveAsync("stranded"));
+        Assert.Equal("dead", await _http.StateOfAsync(id));
+    }
+
+    private Task SetPeriodAsync(string queue, int periodMs = PeriodMs) =>
+        _http.PatchQueueAsync(queue, $$"""{"defaults":{"expireAfterMs":{{periodMs}} } }""");
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
@@ -18,6 +19,9 @@ internal static class MoveTasks
     private const int MaxTasks = 10;
     private const string RateField = "MaxNumberOfMessagesPerSecond";
 
+    /// <summary>The states of the jobs that a task moves. A dead job, such as an expired message, is not in its queue.</summary>
+    private const int WaitingStates = (1 << (int)JobState.Ready) | (1 << (int)JobState.Blocked) | (1 << (int)JobState.Scheduled);
+
     public static async Task<Action<ReplyWriter>> StartAsync(ActionContext context)
     {
         if (context.Fields.Text(RateField) is not null)
@@ -27,6 +31,9 @@ internal static class MoveTasks
         string? destination = context.Fields.Text("DestinationArn") is { Length: > 0 } given ? given : null;
         QueueState source = await FindAsync(context, "SourceArn");
         IReadOnlyList<MoveTask> earlier = MoveTask.AllOf(source);
+        string callId = CallIdOf(context.Request);
+        if (earlier.FirstOrDefault(task => task.CallId == callId) is { } repeated)
+            return reply => reply.Text("TaskHandle", repeated.Handle);
         if (earlier is [var last, ..] && await ReadProgressAsync(context, last) is { Done: false })
             throw new SqsException(SqsError.Unsupported("A task is already moving messages from this queue."));
 
@@ -35,7 +42,7 @@ internal static class MoveTasks
             ? await BeginAsync(context, from, BulkAction.MoveBack, await FindOnlySourceAsync(context, from))
             : await BeginAsync(context, from, BulkAction.Move, await FindDestinationAsync(context, source));
         var patch = new SettingsPatch();
-        new MoveTask(handle, context.Cluster.Requests.UnixMs, source.Visible + source.Delayed, destination).Save(patch);
+        new MoveTask(handle, context.Cluster.Requests.UnixMs, source.Visible + source.Delayed, callId, destination).Save(patch);
         foreach (MoveTask old in earlier.Where(task => task.Handle != handle).Skip(MaxTasks - 1))
             old.Remove(patch);
         await context.Cluster.ConfigureQueueAsync(context.Caller, from, patch, context.CallerGone);
@@ -115,7 +122,13 @@ internal static class MoveTasks
     private static async Task<string> BeginAsync(ActionContext context, byte[] from, BulkAction action, byte[]? to)
     {
         using var buffer = new PooledBuffer();
-        var move = new BulkChange(buffer, KeyOf(context, "move"), action, new JobFilter { Queue = from }, to);
+        var move = new BulkChange(
+            buffer,
+            KeyOf(context, "move"),
+            action,
+            new JobFilter { Queue = from, States = WaitingStates },
+            to
+        );
         ShardOutcomes started = await context.Cluster.Requests.ChangeAllAsync(context.Caller, move, context.CallerGone);
         return Cluster.ErrorOf(started.Overall) is { } error
             ? throw new SqsException(error)
@@ -123,12 +136,18 @@ internal static class MoveTasks
     }
 
     /// <summary>Returns a key that makes a command take effect once, even if the client or this node retries it.</summary>
-    private static IdempotencyKey KeyOf(ActionContext context, string command)
+    private static IdempotencyKey KeyOf(ActionContext context, string command) =>
+        IdempotencyKey.Of(context.Caller, $"sqs-task/{command}", InvocationIdOf(context.Request), context.Request.Body.Span);
+
+    /// <summary>Returns a hash that is equal only for the retries of one call.</summary>
+    private static string CallIdOf(SqsRequest request)
     {
-        SqsRequest request = context.Request;
-        string id = request.InvocationId is { } given && IdempotencyKey.IsValid(given) ? given : Guid.NewGuid().ToString("N");
-        return IdempotencyKey.Of(request.Caller, $"sqs-task/{command}", id, request.Body.Span);
+        byte[] call = [.. Encoding.UTF8.GetBytes($"{request.Caller.Name}\0{InvocationIdOf(request)}\0"), .. request.Body.Span];
+        return Convert.ToHexStringLower(SHA256.HashData(call), 0, 16);
     }
+
+    private static string InvocationIdOf(SqsRequest request) =>
+        request.InvocationId is { } given && IdempotencyKey.IsValid(given) ? given : Guid.NewGuid().ToString("N");
 
     private static async Task<QueueState> FindAsync(ActionContext context, string arnField)
     {

@@ -22,12 +22,22 @@ internal static class QueueListing
     public static async Task<Action<ReplyWriter>> ListAsync(ActionContext context)
     {
         string prefix = context.Fields.Text("QueueNamePrefix") ?? "";
-        bool isCurrent = await TryCatchUpBrieflyAsync(context);
+        bool isCurrent = await TryBrieflyAsync(context, static brief =>
+            brief.Cluster.Requests.TryCatchUpAsync(brief.Caller, brief.CallerGone)
+        );
         (List<QueueState> queues, string? next) = await ReadPageAsync(context, queue =>
             queue.Name.StartsWith(prefix, StringComparison.Ordinal) && (isCurrent || queue.IsPermanent)
         );
-        foreach (QueueState[] chunk in queues.Where(static queue => !queue.IsPermanent).Chunk(MaxConcurrentChanges))
-            await Task.WhenAll(chunk.Select(queue => QueueActions.MakePermanentAsync(context, queue)));
+        QueueState[] implicitQueues = [.. queues.Where(static queue => !queue.IsPermanent)];
+        int permanentCount = 0;
+        foreach (QueueState[] chunk in implicitQueues.Chunk(MaxConcurrentChanges))
+        {
+            if (!await TryBrieflyAsync(context, brief => TryMakePermanentAsync(brief, chunk)))
+                break;
+            permanentCount += chunk.Length;
+        }
+
+        queues = [.. queues.Except(implicitQueues.Skip(permanentCount))];
         return WritePage(context, "QueueUrls", queues, next);
     }
 
@@ -60,13 +70,28 @@ internal static class QueueListing
             throw new SqsException(SqsError.NoLeader);
     }
 
-    private static async Task<bool> TryCatchUpBrieflyAsync(ActionContext context)
+    private static async Task<bool> TryMakePermanentAsync(ActionContext context, QueueState[] queues)
+    {
+        try
+        {
+            await Task.WhenAll(queues.Select(queue => QueueActions.MakePermanentAsync(context, queue)));
+            return true;
+        }
+        catch (SqsException)
+        {
+            // The caller omits these queues from the listing, which must not fail.
+            return false;
+        }
+    }
+
+    /// <summary>Runs a step that needs a leader. Returns false if it fails or exceeds <see cref="LeaderWait"/>.</summary>
+    private static async Task<bool> TryBrieflyAsync(ActionContext context, Func<ActionContext, Task<bool>> step)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.CallerGone);
         timeout.CancelAfter(LeaderWait);
         try
         {
-            return await context.Cluster.Requests.TryCatchUpAsync(context.Caller, timeout.Token).WaitAsync(timeout.Token);
+            return await step(context with { CallerGone = timeout.Token }).WaitAsync(timeout.Token);
         }
         catch (OperationCanceledException) when (!context.CallerGone.IsCancellationRequested)
         {

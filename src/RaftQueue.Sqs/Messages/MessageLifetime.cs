@@ -11,7 +11,7 @@ namespace RaftQueue.Sqs.Messages;
 /// and its expiry ends at its first lease. In SQS, the queue's current redrive policy and retention period apply to every
 /// message, so they are checked when a message is received.
 /// </summary>
-/// <param name="RetainedSinceMs">The start of the retention period, in Unix milliseconds.</param>
+/// <param name="RetainedSinceMs">The start of the original retention period, in Unix milliseconds.</param>
 /// <param name="ExpiredEarlier">Whether the job store has already expired the message, in this queue or the previous one.</param>
 /// <param name="Receives">The number of receives from this queue, including the current one.</param>
 internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier, long Receives)
@@ -27,30 +27,72 @@ internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier
     /// <summary>The error of the attempt that moves a message to the dead-letter queue instead of delivering it.</summary>
     public static ReadOnlySpan<byte> TooManyReceivesError => "maxReceiveCount exceeded"u8;
 
-    /// <summary>Returns null for a job that was not sent through SQS, because such a job follows only its own settings.</summary>
-    public static MessageLifetime? Of(scoped in JobView job, IReadOnlyDictionary<string, string> headers) =>
-        JobContent.FindText(job.Content, ContentField.Source).SequenceEqual(Source)
-            ? new MessageLifetime(RetentionStartOf(job, headers), job.Reason == JobReason.Expired, job.Attempt)
-            : null;
+    /// <summary>Gets the time of the job's latest retry, as far as the job still records it, or 0 if there is none.</summary>
+    private long RestartedAtMs { get; init; }
 
-    public bool HasExpired(QueueState queue, long nowMs) =>
+    /// <summary>Gets the time of the first receive from this queue, or 0 if it is current or no longer recorded.</summary>
+    private long FirstReceivedAtMs { get; init; }
+
+    /// <summary>Returns null for a job that was not sent through SQS, because such a job follows only its own settings.</summary>
+    public static MessageLifetime? Of(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
+    {
+        if (!JobContent.FindText(job.Content, ContentField.Source).SequenceEqual(Source))
+            return null;
+        // A retry keeps the attempt history and numbers the attempts from 1 again. A dead letter's history begins with the
+        // attempts in earlier queues, which started before the job was created.
+        long? inheritedMs = null;
+        long firstReceivedAtMs = 0;
+        long restartedAtMs = 0;
+        bool isFirstInQueue = true;
+        MessagePackReader attempts = job.Attempts;
+        for (int i = 0; i < job.AttemptCount && AttemptView.TryRead(ref attempts, out AttemptView attempt); i++)
+        {
+            if (attempt.StartedAtMs < job.CreatedAtMs)
+            {
+                if (inheritedMs is null || attempt.Attempt == 1)
+                    inheritedMs = attempt.StartedAtMs;
+                continue;
+            }
+
+            if (attempt.Attempt == 1 && isFirstInQueue)
+                firstReceivedAtMs = attempt.StartedAtMs;
+            else if (attempt.Attempt == 1)
+                restartedAtMs = attempt.StartedAtMs;
+            isFirstInQueue = false;
+        }
+
+        // Until the first attempt has failed, the due time is exactly the time that a retry or an operator set.
+        if (job.Attempt <= 1)
+            (firstReceivedAtMs, restartedAtMs) = (0, job.RunAtMs > job.CreatedAtMs ? job.RunAtMs : 0);
+        // The period continues in a standard dead-letter queue. A dead letter does not record when its original was sent, so the
+        // first recorded attempt in the previous queue is used, which never deletes it too early.
+        long retainedSinceMs = (QueueState.IsFifoName(job.Queue) ? null : inheritedMs) ?? FirstDueOf(job, headers);
+        return new MessageLifetime(retainedSinceMs, job.Reason == JobReason.Expired, job.Attempt)
+        {
+            RestartedAtMs = restartedAtMs,
+            FirstReceivedAtMs = firstReceivedAtMs,
+        };
+    }
+
+    /// <summary>Returns whether the retention period has ended. A retry of the job restarts the period.</summary>
+    public bool HasExpired(QueueState queue, long nowMs)
+    {
+        long? periodMs = queue.Settings.Defaults.ExpireAfterMs;
+        // A retry or a new due time before the first attempt leaves no trace in the history. It is the reason why a message was
+        // first delivered after its original period, so the new period counts from that delivery.
+        long startMs = FirstReceivedAtMs - RetainedSinceMs >= periodMs ? FirstReceivedAtMs : RetainedSinceMs;
+        return ExpiredEarlier || nowMs - Math.Max(startMs, RestartedAtMs) >= periodMs;
+    }
+
+    /// <summary>Returns whether the retention period has ended if retries are disregarded.</summary>
+    public bool HasOutlivedOriginalPeriod(QueueState queue, long nowMs) =>
         ExpiredEarlier || nowMs - RetainedSinceMs >= queue.Settings.Defaults.ExpireAfterMs;
 
     public bool ExceedsRedrivePolicy(QueueState queue) =>
         queue.Settings.DeadLetterQueue is not null && Receives > queue.Settings.Defaults.MaxAttempts;
 
-    private static long RetentionStartOf(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
+    private static long FirstDueOf(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
     {
-        // The period continues in a standard dead-letter queue. A dead letter does not record when its original was sent, so its
-        // earliest recorded attempt is used, which never deletes it too early.
-        MessagePackReader attempts = job.Attempts;
-        if (
-            !QueueState.IsFifoName(job.Queue)
-            && job.AttemptCount > 0
-            && AttemptView.TryRead(ref attempts, out AttemptView first)
-            && first.StartedAtMs < job.CreatedAtMs
-        )
-            return first.StartedAtMs;
         // No retry has changed the due time before the second attempt, but an operator may have.
         if (job.AttemptCount <= 1)
             return Math.Max(job.CreatedAtMs, job.RunAtMs);

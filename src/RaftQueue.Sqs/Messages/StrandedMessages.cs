@@ -67,11 +67,13 @@ internal sealed class StrandedMessages(RetryingRequests requests)
             var reader = new MessagePackReader(jobs.Span);
             while (JobView.TryRead(ref reader, out JobView job))
             {
-                // A job with dependents stays dead, because each retry would revive them too.
+                // A job with dependents stays dead, because each retry would revive them too. Each retry also restarts
+                // the retention period, so only the original period can limit how long a poison message is restored.
                 if (
                     (job.Reason == JobReason.Attempts || job.Error.SequenceEqual(MessageLifetime.TooManyReceivesError))
                     && job.DependentCount == 0
-                    && MessageLifetime.Of(job, SystemAttributes.HeadersOf(job.Content))?.HasExpired(queue, nowMs) == false
+                    && MessageLifetime.Of(job, SystemAttributes.HeadersOf(job.Content))?.HasOutlivedOriginalPeriod(queue, nowMs)
+                        == false
                 )
                     stranded.Add((new JobId(job.Sequence, shard, job.Slot), job.Version));
             }

@@ -7,11 +7,13 @@ namespace RaftQueue.Sqs.Queues;
 /// <summary>The description of a message move task, which is stored with the attributes of its source queue.</summary>
 /// <param name="Handle">The id of the bulk operation that moves the messages.</param>
 /// <param name="MessageCount">The number of messages that were waiting when the task started.</param>
+/// <param name="CallId">Identifies the call that started the task, so that a retry of it returns this task.</param>
 /// <param name="DestinationArn">The destination, or null if each message returns to the queue that it came from.</param>
 internal sealed record MoveTask(
     string Handle,
     long StartedAtMs,
     long MessageCount,
+    string CallId,
     string? DestinationArn,
     bool IsCancelled = false
 )
@@ -31,7 +33,10 @@ internal sealed record MoveTask(
     public void Save(SettingsPatch patch) =>
         patch.SetHeader(
             Prefix + Handle,
-            string.Create(CultureInfo.InvariantCulture, $"{StartedAtMs},{MessageCount},{(IsCancelled ? 1 : 0)},{DestinationArn}")
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{StartedAtMs},{MessageCount},{(IsCancelled ? 1 : 0)},{CallId},{DestinationArn}"
+            )
         );
 
     public void Remove(SettingsPatch patch) => patch.SetHeader(Prefix + Handle, null);
@@ -62,9 +67,16 @@ internal sealed record MoveTask(
 
     /// <summary>Returns null for a header that does not describe a task. The HTTP API can write arbitrary headers.</summary>
     private static MoveTask? Parse(string handle, string text) =>
-        text.Split(',', 4) is [var started, var count, var cancelled, var destination]
+        text.Split(',', 5) is [var started, var count, var cancelled, var callId, var destination]
         && long.TryParse(started, NumberStyles.None, CultureInfo.InvariantCulture, out long startedAtMs)
         && long.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out long messageCount)
-            ? new MoveTask(handle, startedAtMs, messageCount, destination.Length == 0 ? null : destination, cancelled == "1")
+            ? new MoveTask(
+                handle,
+                startedAtMs,
+                messageCount,
+                callId,
+                destination.Length == 0 ? null : destination,
+                cancelled == "1"
+            )
             : null;
 }

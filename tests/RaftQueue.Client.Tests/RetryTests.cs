@@ -46,6 +46,18 @@ public sealed class RetryTests
         Assert.InRange(servers.Requests.Count(request => request.Uri.Host == "first.test"), 0, 1);
     }
 
+    /// <summary>HttpClient throws a bare SocketException if the server resets a connection right after accepting it.</summary>
+    [Fact]
+    public async Task RetriesIfANewConnectionIsReset()
+    {
+        int calls = 0;
+        var servers = new FakeServers(_ =>
+            ++calls == 1 ? throw new SocketException((int)SocketError.NotConnected) : FakeServers.Json(201, Enqueued)
+        );
+        using RaftQueueClient client = servers.Client();
+        Assert.Equal("a1", (await client.EnqueueAsync("q", new NewJob())).Id);
+    }
+
     [Fact]
     public async Task RetriesAnEnqueueWithAnUnknownOutcomeWithTheSameKey()
     {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -140,10 +141,13 @@ internal sealed class ApiClient : IDisposable
                 Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
             throw;
         }
-        catch (Exception exception) when (exception is OperationCanceledException or HttpRequestException or IOException)
+        catch (Exception exception)
+            when (exception is OperationCanceledException or HttpRequestException or IOException or SocketException)
         {
             bool wasConnected = exception switch
             {
+                // HttpClient does not wrap the SocketException of a connection that is reset right after it was accepted.
+                SocketException => false,
                 OperationCanceledException => request.WasSent || request.Body is null,
                 HttpRequestException http => http.HttpRequestError
                     is not (

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using RaftQueue.Client;
@@ -63,7 +64,7 @@ internal static class HealthCommand
             string hint = response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "";
             return (false, $"not ready: {(int)response.StatusCode}{hint}");
         }
-        catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
+        catch (Exception exception) when (exception is HttpRequestException or SocketException or TaskCanceledException)
         {
             return (false, exception.InnerException is AuthenticationException untrusted ? untrusted.Message : exception.Message);
         }

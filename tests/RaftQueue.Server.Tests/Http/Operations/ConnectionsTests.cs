@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Tests.Support;
 
@@ -137,7 +138,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
                     )
                 ).Status;
             }
-            catch (HttpRequestException)
+            catch (Exception exception) when (exception is HttpRequestException or SocketException)
             {
                 return 0;
             }

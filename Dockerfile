@@ -1,16 +1,17 @@
 # Builds RaftQueue and its container image. Requires only Docker.
-# SDK is any image with the .NET 10 SDK, or an image that has a shell and already contains the output of
-# `dotnet publish src/RaftQueue -c Release -o /out`. BASE is any image with the ASP.NET Core 10 runtime.
-ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0
-ARG BASE=mcr.microsoft.com/dotnet/aspnet:10.0
+# SDK is any image with the .NET 10 SDK and a C compiler, or an image that has a shell and already contains /out/raftqueue.
+# BASE is any image with a shell, glibc, OpenSSL and the time zone database. It does not need .NET.
+ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0-aot
+ARG BASE=mcr.microsoft.com/dotnet/runtime-deps:10.0
 
 FROM ${SDK} AS build
 WORKDIR /src
 COPY . .
-RUN test -x /out/raftqueue || dotnet publish src/RaftQueue -c Release -o /out
+RUN test -x /out/raftqueue || \
+    dotnet publish src/RaftQueue -c Release -r "linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')" -o /out
 
 FROM ${BASE}
-COPY --from=build /out/ /opt/raftqueue/
+COPY --from=build /out/raftqueue /opt/raftqueue/
 
 # 1654 is the "app" user in Microsoft's images. A numeric ID also works in images that do not define that user.
 RUN mkdir -p /var/lib/raftqueue /run/raftqueue && chown 1654:1654 /var/lib/raftqueue /run/raftqueue

@@ -12,8 +12,8 @@ x-node: &node
   build:
     context: .
     args:
-      SDK: ${RAFTQUEUE_SDK:-mcr.microsoft.com/dotnet/sdk:10.0}
-      BASE: ${RAFTQUEUE_BASE:-mcr.microsoft.com/dotnet/aspnet:10.0}
+      SDK: ${RAFTQUEUE_SDK:-mcr.microsoft.com/dotnet/sdk:10.0-aot}
+      BASE: ${RAFTQUEUE_BASE:-mcr.microsoft.com/dotnet/runtime-deps:10.0}
   # Restart a node that exits on its own (after a failed fsync or a state divergence), but not one that was stopped or
   # killed manually.
   restart: on-failure

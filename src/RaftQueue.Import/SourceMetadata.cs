@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using RaftQueue.Client;
 using StackExchange.Redis;
 
 namespace RaftQueue.Import;
@@ -46,7 +47,7 @@ internal static class SourceMetadata
             job.Where(field => !field.Value.IsNullOrEmpty && !excluded.Contains(field.Key, StringComparer.Ordinal))
                 .Select(static field => (field.Key, field.Value.ToString()))
                 .Prepend(("id", found.Id))
-                .Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2)))
+                .Select(static field => (field.Item1, JsonSerializer.SerializeToElement(field.Item2, ClientJson.Default.String)))
         );
 
     private static Dictionary<string, string> Header(

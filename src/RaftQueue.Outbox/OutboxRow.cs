@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using RaftQueue.Client;
 
 namespace RaftQueue.Outbox;
 
@@ -113,7 +114,7 @@ internal sealed class OutboxRow
         reader.Read(); // throws if there is trailing content
         if (HasOwnUnique)
             return job;
-        string key = JsonSerializer.Serialize(Key);
+        string key = JsonSerializer.Serialize(Key, ClientJson.Default.String);
         double windowMs = DeduplicationWindow.TotalMilliseconds;
         string unique = $$"""{"unique":{"key":{{key}},"until":"window","windowMs":{{windowMs}}}{{(isEmpty ? "" : ",")}}""";
         return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];

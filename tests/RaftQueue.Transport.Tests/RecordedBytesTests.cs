@@ -107,7 +107,7 @@ public sealed class RecordedBytesTests
     }
 
     private static void AssertBytes<T>(string hex, T message)
-        where T : class, IControlMessage
+        where T : class, IControlMessage<T>
     {
         Assert.Equal(hex, Hex(message));
         Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out T? read));
@@ -115,5 +115,5 @@ public sealed class RecordedBytesTests
     }
 
     private static string Hex<T>(T message)
-        where T : IControlMessage => Convert.ToHexString(Wire.Encode(message)).ToLowerInvariant();
+        where T : IControlMessage<T> => Convert.ToHexString(Wire.Encode(message)).ToLowerInvariant();
 }

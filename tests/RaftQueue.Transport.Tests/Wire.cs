@@ -93,7 +93,7 @@ internal static class Wire
     /// Encodes a control message, that is, a message that opens or closes a connection or belongs to a transfer.
     /// </summary>
     public static byte[] Encode<T>(T message)
-        where T : IControlMessage
+        where T : IControlMessage<T>
     {
         using var buffer = new PooledBuffer();
         ControlMessageCodec.Encode(message, buffer);

@@ -56,13 +56,8 @@ await() { # await SECONDS COMMAND…: retries the command until it succeeds or t
   done
 }
 
-publish() { # publish DIRECTORY: publishes the program as it is shipped, or copies the one that .ci/run has published
-  if [ -n "${RAFTQUEUE_PUBLISHED:-}" ]; then
-    mkdir -p "$1" && cp -r "$RAFTQUEUE_PUBLISHED/." "$1"
-    return
-  fi
-  dotnet publish src/RaftQueue -c Release -v q -nologo -o "$1" >"$scratch/publish.log" 2>&1 ||
-    abort "the program is published" "$scratch/publish.log"
+publish() { # publish DIRECTORY
+  tests/scripts/publish.sh "$1" >"$scratch/publish.log" 2>&1 || abort "the program is published" "$scratch/publish.log"
 }
 
 stop_process() { # stop_process PID: sends SIGTERM and waits for the process to exit

@@ -487,7 +487,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
 
     /// <summary>Encodes and decodes a message, as the receiver would see it.</summary>
     public static T ThroughCodec<T>(T message)
-        where T : class, IControlMessage
+        where T : class, IControlMessage<T>
     {
         using var buffer = new PooledBuffer();
         ControlMessageCodec.Encode(message, buffer);

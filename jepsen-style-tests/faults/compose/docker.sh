@@ -3,7 +3,7 @@
 # Logs are written to $scratch. A suite that calls build_image must call remove_containers before it exits.
 export DOCKER_BUILDKIT=0 COMPOSE_DOCKER_CLI_BUILD=0 COMPOSE_FILE="$PWD/docker-compose.cluster.yml"
 export COMPOSE_PROJECT_NAME="raftqueue-test-$$" RAFTQUEUE_IMAGE="raftqueue-test:$$" RAFTQUEUE_PORTS="${RAFTQUEUE_PORTS:-1880}"
-BASE_TAG="raftqueue-base:bookworm-10.0"
+BASE_TAG="raftqueue-base:bookworm-native"
 export RAFTQUEUE_BASE="${RAFTQUEUE_BASE:-$BASE_TAG}" RAFTQUEUE_SDK="raftqueue-test-published:$$"
 docker_pid=""
 compose="docker-compose"
@@ -28,12 +28,9 @@ start_docker() {
 build_base() {
   docker image inspect "$RAFTQUEUE_BASE" >/dev/null 2>&1 && return 0
   [ "$RAFTQUEUE_BASE" = "$BASE_TAG" ] || return 1
-  local root="$scratch/base" dotnet
-  dotnet="$(dirname "$(readlink -f "$(command -v dotnet)")")"
-  debootstrap --variant=minbase --include=ca-certificates,libicu72,libssl3,zlib1g,libstdc++6,tzdata bookworm "$root" \
+  local root="$scratch/base"
+  debootstrap --variant=minbase --include=ca-certificates,libssl3,tzdata bookworm "$root" \
     >"$scratch/debootstrap.log" 2>&1 || { tail -5 "$scratch/debootstrap.log"; return 1; }
-  mkdir -p "$root/usr/share/dotnet"
-  cp -r "$dotnet/host" "$dotnet/shared" "$root/usr/share/dotnet/"
   tar -C "$root" -c . | docker import - "$BASE_TAG" >/dev/null
 }
 

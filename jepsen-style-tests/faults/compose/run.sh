@@ -5,7 +5,7 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-publish="out"
+publish="$scratch/program"
 . jepsen-style-tests/faults/compose/docker.sh
 
 clean_up() { remove_containers; }

@@ -49,7 +49,7 @@ done
 case "$nodes" in 3 | 5) ;; *) abort "--nodes must be 3 or 5, not '$nodes'" ;; esac
 
 work="$(mktemp -d)"
-publish="src/RaftQueue/bin/Release/net10.0"
+publish="$work/program"
 net="raftqueue-$$"
 namespaces=()
 harness=""
@@ -93,9 +93,8 @@ create_network() {
 }
 
 echo "building"
-for project in src/RaftQueue jepsen-style-tests/faults/partition; do
-  dotnet build -c Release -v q -nologo "$project" >"$work/build" 2>&1 || { cat "$work/build"; abort "$project does not build"; }
-done
+{ dotnet build -c Release -v q -nologo jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
+  >"$work/build" 2>&1 || abort "the suite and the program are built" "$work/build"
 if "$with_compose"; then
   [ "$nodes" = 3 ] || export RAFTQUEUE_SET=5-nodes COMPOSE_PROFILES=five
   build_image
@@ -104,7 +103,7 @@ if "$with_compose"; then
 else
   create_network || abort "could not create the network"
   start=(ip netns exec "$net")
-  options=(--network "$net" --program "$root/$publish/raftqueue" "${options[@]}")
+  options=(--network "$net" --program "$publish/raftqueue" "${options[@]}")
 fi
 cd "$from" || exit 1 # the report's path may be relative
 "${start[@]}" "$root/jepsen-style-tests/faults/partition/bin/Release/net10.0/RaftQueue.Partition" \

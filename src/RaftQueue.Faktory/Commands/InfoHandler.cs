@@ -57,7 +57,7 @@ internal static class InfoHandler
                 ["used_memory_mb"] = Environment.WorkingSet >> 20,
             },
         };
-        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(information));
+        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(information, FaktoryJson.Default.JsonObject));
 
         static JsonObject SizeOf(long count) => new() { ["size"] = count };
     }

@@ -57,7 +57,7 @@ internal static class PushHandler
                 errors[job.Jid] = partErrors[i]!;
         }
 
-        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(errors));
+        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(errors, FaktoryJson.Default.SortedDictionaryStringString));
     }
 
     /// <summary>Atomically enqueues jobs into one queue. Returns the error message, or null on success.</summary>

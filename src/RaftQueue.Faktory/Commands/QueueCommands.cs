@@ -67,6 +67,6 @@ internal static class QueueCommands
             if (names.Contains("*") || names.Contains(name))
                 latencies[name] = queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) / 1000.0 : 0;
         });
-        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(latencies));
+        return Reply.Json(JsonSerializer.SerializeToUtf8Bytes(latencies, FaktoryJson.Default.SortedDictionaryStringDouble));
     }
 }

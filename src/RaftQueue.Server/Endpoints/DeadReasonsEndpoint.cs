@@ -1,8 +1,10 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -52,17 +54,17 @@ internal static class DeadReasonsEndpoint
             return Outcomes.WithoutState;
         return await context.WriteAsync(
             StatusCodes.Status200OK,
-            new
+            new JsonObject
             {
-                reasons = counted.Reasons.Select(static reason => new
+                ["reasons"] = counted.Reasons.ToJsonArray(static reason => new JsonObject
                 {
-                    error = reason.Error.Length > 0 ? reason.Error : null,
-                    reason = reason.Error.Length > 0 ? null : reason.Reason.Text(),
-                    count = reason.Count,
-                    lastAt = JsonReply.Time(reason.LastAtMs),
-                    lastJob = $"{reason.LastJob}",
+                    ["error"] = reason.Error.Length > 0 ? reason.Error : null,
+                    ["reason"] = reason.Error.Length > 0 ? null : reason.Reason.Text(),
+                    ["count"] = reason.Count,
+                    ["lastAt"] = JsonReply.Time(reason.LastAtMs),
+                    ["lastJob"] = $"{reason.LastJob}",
                 }),
-                others = counted.Others > 0 ? counted.Others : (long?)null,
+                ["others"] = counted.Others > 0 ? counted.Others : (long?)null,
             }
         );
     }

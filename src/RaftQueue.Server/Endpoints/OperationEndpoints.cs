@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -61,7 +62,10 @@ internal static class OperationEndpoints
         context.MarkDecided(begun.Decided);
         if (Outcomes.Refused(begun) is { } refused)
             return refused;
-        return await context.WriteAsync(StatusCodes.Status202Accepted, new { operation = $"{OperationService.NameOf(begun)}" });
+        return await context.WriteAsync(
+            StatusCodes.Status202Accepted,
+            new JsonObject { ["operation"] = $"{OperationService.NameOf(begun)}" }
+        );
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -79,12 +83,12 @@ internal static class OperationEndpoints
         string state = operation.Done ? "done" : "running";
         return await context.WriteAsync(
             StatusCodes.Status200OK,
-            new
+            new JsonObject
             {
-                state,
-                matched = operation.Matched,
-                changed = operation.Changed,
-                skipped = operation.Skipped,
+                ["state"] = state,
+                ["matched"] = operation.Matched,
+                ["changed"] = operation.Changed,
+                ["skipped"] = operation.Skipped,
             }
         );
     }

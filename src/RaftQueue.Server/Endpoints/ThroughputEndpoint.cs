@@ -1,7 +1,9 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -30,13 +32,13 @@ internal static class ThroughputEndpoint
         JobCounts[] steps = Throughput.Sum(reads);
         return await context.WriteAsync(
             StatusCodes.Status200OK,
-            new
+            new JsonObject
             {
-                from = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
-                stepMs = JobCounts.StepMs,
-                enqueued = steps.Select(static step => step.Enqueued),
-                succeeded = steps.Select(static step => step.Succeeded),
-                failed = steps.Select(static step => step.Failed),
+                ["from"] = JsonReply.Time(until - ((long)steps.Length * JobCounts.StepMs)),
+                ["stepMs"] = JobCounts.StepMs,
+                ["enqueued"] = steps.ToJsonArray(static step => step.Enqueued),
+                ["succeeded"] = steps.ToJsonArray(static step => step.Succeeded),
+                ["failed"] = steps.ToJsonArray(static step => step.Failed),
             }
         );
     }

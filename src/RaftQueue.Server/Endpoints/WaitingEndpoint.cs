@@ -1,5 +1,7 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -26,11 +28,11 @@ internal static class WaitingEndpoint
             context.Caller,
             timeout.Token
         );
-        var rows = workers.Select(static worker => new
+        JsonArray rows = workers.ToJsonArray(static worker => new JsonObject
         {
-            worker = worker.Key.Length > 0 ? worker.Key : null,
-            queues = worker.Value,
+            ["worker"] = worker.Key.Length > 0 ? worker.Key : null,
+            ["queues"] = worker.Value.ToJsonArray(static queue => queue),
         });
-        return await context.WriteAsync(StatusCodes.Status200OK, new { workers = rows });
+        return await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["workers"] = rows });
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftQueue.Jobs;
@@ -226,7 +227,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// Serializes an object as a JSON response with <see cref="JsonReply"/>. Intended for rarely used endpoints.
     /// </summary>
     /// <returns>Null, which is what a handler returns after it has responded.</returns>
-    public async Task<Problem?> WriteAsync(int status, object reply)
+    public async Task<Problem?> WriteAsync(int status, JsonObject reply)
     {
         await ReplySender.SendAsync(http.Response, status, MediaTypes.Json, JsonReply.Write(reply));
         return null;

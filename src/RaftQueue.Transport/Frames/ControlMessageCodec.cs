@@ -1,16 +1,21 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.Unicode;
 using MessagePack;
-using MessagePack.Formatters;
-using MessagePack.Resolvers;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-/// <summary>A message that <see cref="ControlMessageCodec"/> can encode.</summary>
-internal interface IControlMessage
+/// <summary>A message that <see cref="ControlMessageCodec"/> can encode. The order of its fields is part of the format.</summary>
+internal interface IControlMessage<out TSelf>
+    where TSelf : IControlMessage<TSelf>
 {
+    static abstract int FieldCount { get; }
+
+    static abstract TSelf ReadFields(ref MessagePackReader reader);
+
+    void WriteFields(ref MessagePackWriter writer);
+
     /// <summary>
     /// Returns whether the field values are within their bounds. The codec has already checked their presence and types.
     /// </summary>
@@ -18,92 +23,84 @@ internal interface IControlMessage
 }
 
 /// <summary>
-/// Encodes handshake, goodbye and checkpoint transfer messages as MessagePack arrays of their keyed properties. Later versions
-/// may append fields, which earlier versions skip.
+/// Encodes handshake, goodbye and checkpoint transfer messages as MessagePack arrays of their fields. Later versions may append
+/// fields, which earlier versions skip. It does not use the package's serializer, which generates code at run time.
 /// </summary>
 internal static class ControlMessageCodec
 {
-    private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
-    private static readonly MessagePackSerializerOptions s_options = MessagePackSerializerOptions
-        .Standard.WithSecurity(MessagePackSecurity.UntrustedData)
-        .WithResolver(
-            CompositeResolver.Create(
-                [
-                    new TextFormatter(),
-                    new Converter<NodeId, int>(id => id.Value, value => new NodeId(value)),
-                    new Converter<Incarnation, ulong>(incarnation => incarnation.Value, value => new Incarnation(value)),
-                    new Converter<ShardId, ushort>(shard => shard.Value, value => new ShardId(value)),
-                    new Converter<LogIndex, long>(index => index.Value, value => new LogIndex(value)),
-                    new Converter<PageName, (int, uint, ulong)>(
-                        name => (name.Level, name.Number, name.Hash),
-                        value => new PageName(value.Item1, value.Item2, value.Item3)
-                    ),
-                    new Converter<IReadOnlyList<bool>, byte[]>(
-                        flags => [.. flags.Select(flag => flag ? (byte)1 : (byte)0)],
-                        bytes => Array.ConvertAll(bytes, value => value == 1)
-                    ),
-                ],
-                [StandardResolverAllowPrivate.Instance]
-            )
-        );
-
     public static void Encode<T>(T message, IBufferWriter<byte> output)
-        where T : IControlMessage => MessagePackSerializer.Serialize(output, message, s_options);
+        where T : IControlMessage<T>
+    {
+        var writer = new MessagePackWriter(output);
+        writer.WriteMessage(message);
+        writer.Flush();
+    }
 
     /// <summary>
     /// Decodes a message. Returns false unless the input is exactly one array that starts with all of the message's fields, with
     /// the right types and within their bounds.
     /// </summary>
     public static bool TryDecode<T>(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out T? message)
-        where T : class, IControlMessage
+        where T : class, IControlMessage<T>
     {
-        message = null;
+        var reader = new MessagePackReader(bytes);
         try
         {
-            if (!new MessagePackReader(bytes).TryReadArrayHeader(out int fields) || fields < Fields<T>.Count)
-                return false;
-            message = MessagePackSerializer.Deserialize<T>(bytes, s_options, out int read);
-            return message is not null && read == bytes.Length && message.IsValid();
+            message = reader.ReadMessage<T>();
+            return reader.End && message.IsValid();
         }
-        catch (MessagePackSerializationException)
+        catch (Exception exception)
+            when (exception is MessagePackSerializationException or EndOfStreamException or OverflowException)
         {
+            message = null;
             return false;
         }
     }
 
-    private static class Fields<T>
+    public static void WriteMessage<T>(this ref MessagePackWriter writer, T message)
+        where T : IControlMessage<T>
     {
-        public static readonly int Count = typeof(T)
-            .GetProperties()
-            .Count(property => property.IsDefined(typeof(KeyAttribute), inherit: false));
+        writer.WriteArrayHeader(T.FieldCount);
+        message.WriteFields(ref writer);
     }
 
-    private sealed class Converter<T, TWire>(Func<T, TWire> write, Func<TWire, T> read) : IMessagePackFormatter<T>
+    public static T ReadMessage<T>(this ref MessagePackReader reader)
+        where T : IControlMessage<T>
     {
-        public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
-            options.Resolver.GetFormatterWithVerify<TWire>().Serialize(ref writer, write(value), options);
-
-        public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
-            read(options.Resolver.GetFormatterWithVerify<TWire>().Deserialize(ref reader, options));
+        int fields = reader.ReadCount(min: T.FieldCount);
+        T message = T.ReadFields(ref reader);
+        for (int i = T.FieldCount; i < fields; i++)
+            reader.Skip();
+        return message;
     }
+
+    /// <summary>Reads an array header. The bounds also limit how much memory a peer can make the caller allocate.</summary>
+    public static int ReadCount(this ref MessagePackReader reader, int min = 0, int max = int.MaxValue) =>
+        reader.ReadArrayHeader() is var count && count >= min && count <= max
+            ? count
+            : throw new MessagePackSerializationException("the array is too short or too long");
+
+    public static byte[] ReadBinary(this ref MessagePackReader reader) => reader.ReadBytes()?.ToArray() ?? [];
+
+    /// <summary>Writes flags as a binary value with one byte per flag.</summary>
+    public static void WriteFlags(this ref MessagePackWriter writer, IReadOnlyList<bool> flags) =>
+        writer.Write(flags.Select(static flag => flag ? (byte)1 : (byte)0).ToArray());
+
+    public static bool[] ReadFlags(this ref MessagePackReader reader) =>
+        reader.ReadBytes() is { } bytes
+            ? Array.ConvertAll(bytes.ToArray(), static value => value == 1)
+            : throw new MessagePackSerializationException("the flags are missing");
 
     /// <summary>Strings from peers may be logged, so they must be bounded, valid UTF-8, and free of control characters.</summary>
-    private sealed class TextFormatter : IMessagePackFormatter<string>
+    public static string ReadText(this ref MessagePackReader reader)
     {
-        public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options) =>
-            writer.Write(value);
-
-        public string Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+        if (reader.ReadStringSequence() is { Length: <= Handshake.MaxTextBytes } utf8 && Utf8.IsValid(utf8.ToArray()))
         {
-            if (reader.ReadStringSequence() is { Length: <= Handshake.MaxTextBytes } utf8)
-            {
-                string text = s_utf8.GetString(utf8);
-                if (!text.Any(char.IsControl))
-                    return text;
-            }
-
-            throw new MessagePackSerializationException("the string is too long or contains control characters");
+            string text = Encoding.UTF8.GetString(utf8);
+            if (!text.Any(char.IsControl))
+                return text;
         }
+
+        throw new MessagePackSerializationException("the string is too long, is not UTF-8 or contains control characters");
     }
 }

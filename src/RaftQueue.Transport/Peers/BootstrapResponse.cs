@@ -11,38 +11,32 @@ namespace RaftQueue.Transport;
 /// (DESIGN 3, bootstrap). A node without a log may vote only if all configured members report that they have never stored
 /// anything, and have the same cluster id, shard count and members.
 /// </summary>
-[MessagePackObject]
-public sealed record BootstrapResponse : IControlMessage
+public sealed record BootstrapResponse : IControlMessage<BootstrapResponse>
 {
-    [Key(0)]
+    private const int MaxShards = 65_536;
+
     public required Incarnation Incarnation { get; init; }
 
-    [Key(1)]
     public required string ClusterId { get; init; }
 
     /// <summary>Gets the number of shards, from 1 to 65,536.</summary>
-    [Key(2)]
     public required int Shards { get; init; }
 
     /// <summary>
     /// Gets the digest of the configured members, as computed by <see cref="DigestOf"/>. Equal member lists have equal digests.
     /// </summary>
-    [Key(3)]
     public required ulong MembersDigest { get; init; }
 
     /// <summary>Gets one flag per shard, which is true if the sender has never stored anything for that shard.</summary>
-    [Key(4)]
     public required IReadOnlyList<bool> BlankShards { get; init; }
 
     /// <summary>
     /// Gets, for each of the <see cref="Shards"/> shards, the root hash of the restored backup that the shard starts from while
     /// it has no log, or 0 if it starts empty. The list is empty if no shard starts from a backup.
     /// </summary>
-    [Key(5)]
     public IReadOnlyList<ulong> States { get; init; } = [];
 
     /// <summary>Gets whether the sender has never stored anything for any shard.</summary>
-    [IgnoreMember]
     public bool IsBlank => BlankShards.All(blank => blank);
 
     /// <summary>Returns an order-independent digest of the members' ids and addresses.</summary>
@@ -56,9 +50,39 @@ public sealed record BootstrapResponse : IControlMessage
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out BootstrapResponse? response) =>
         ControlMessageCodec.TryDecode(bytes, out response);
 
-    bool IControlMessage.IsValid() =>
-        Shards is >= 1 and <= 65_536
-        && BlankShards.Count == Shards
-        && States is not null
-        && (States.Count == 0 || States.Count == Shards);
+    static int IControlMessage<BootstrapResponse>.FieldCount => 6;
+
+    static BootstrapResponse IControlMessage<BootstrapResponse>.ReadFields(ref MessagePackReader reader) =>
+        new()
+        {
+            Incarnation = new Incarnation(reader.ReadUInt64()),
+            ClusterId = reader.ReadText(),
+            Shards = reader.ReadInt32(),
+            MembersDigest = reader.ReadUInt64(),
+            BlankShards = reader.ReadFlags(),
+            States = ReadStates(ref reader),
+        };
+
+    void IControlMessage<BootstrapResponse>.WriteFields(ref MessagePackWriter writer)
+    {
+        writer.Write(Incarnation.Value);
+        writer.Write(ClusterId);
+        writer.Write(Shards);
+        writer.Write(MembersDigest);
+        writer.WriteFlags(BlankShards);
+        writer.WriteArrayHeader(States.Count);
+        foreach (ulong state in States)
+            writer.Write(state);
+    }
+
+    bool IControlMessage<BootstrapResponse>.IsValid() =>
+        Shards is >= 1 and <= MaxShards && BlankShards.Count == Shards && (States.Count == 0 || States.Count == Shards);
+
+    private static ulong[] ReadStates(ref MessagePackReader reader)
+    {
+        ulong[] states = new ulong[reader.ReadCount(max: MaxShards)];
+        for (int i = 0; i < states.Length; i++)
+            states[i] = reader.ReadUInt64();
+        return states;
+    }
 }

@@ -5,9 +5,7 @@ namespace RaftQueue.Transport;
 /// <summary>
 /// The payload of a Goodbye frame, which is the last frame before a deliberate close and gives the reason for it.
 /// </summary>
-[MessagePackObject]
-internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Why, [property: Key(1)] string Reason)
-    : IControlMessage
+internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) : IControlMessage<GoodbyeMessage>
 {
     public enum Cause : byte
     {
@@ -29,6 +27,16 @@ internal sealed record GoodbyeMessage([property: Key(0)] GoodbyeMessage.Cause Wh
 
     /// <summary>Gets the message for a graceful close, with a reason for the other side's log.</summary>
     public static GoodbyeMessage Closing { get; } = new(Cause.Closing, "the peer is closing the connection");
+
+    public static int FieldCount => 2;
+
+    public static GoodbyeMessage ReadFields(ref MessagePackReader reader) => new((Cause)reader.ReadByte(), reader.ReadText());
+
+    public void WriteFields(ref MessagePackWriter writer)
+    {
+        writer.Write((byte)Why);
+        writer.Write(Reason);
+    }
 
     public bool IsValid() => Why <= Cause.AlreadyRunning;
 }

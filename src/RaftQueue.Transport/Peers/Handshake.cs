@@ -7,8 +7,7 @@ namespace RaftQueue.Transport;
 /// The first message from each side of a connection. String fields are UTF-8 without control characters, and at most
 /// <see cref="MaxTextBytes"/> bytes each.
 /// </summary>
-[MessagePackObject]
-public sealed record Handshake : IControlMessage
+public sealed record Handshake : IControlMessage<Handshake>
 {
     /// <summary>The protocol version of this build.</summary>
     public const ushort CurrentProtocolVersion = 2;
@@ -16,59 +15,43 @@ public sealed record Handshake : IControlMessage
     /// <summary>The maximum size of each string field.</summary>
     public const int MaxTextBytes = 1_000;
 
-    [Key(1)]
     public ushort ProtocolVersion { get; init; } = CurrentProtocolVersion;
 
-    [Key(0)]
     public required string ClusterId { get; init; }
 
-    [Key(2)]
     public required int Shards { get; init; }
 
-    [Key(3)]
     public required string Durability { get; init; }
 
-    [Key(4)]
     public required int HeartbeatMs { get; init; }
 
-    [Key(5)]
     public required int ElectionTimeoutMs { get; init; }
 
-    [Key(6)]
     public byte EntryFormat { get; init; } = EntryHeader.CurrentFormat;
 
-    [Key(7)]
     public byte ApplyLevel { get; init; } = EntryHeader.CurrentApplyLevel;
 
-    [Key(8)]
     public byte CheckpointFormat { get; init; } = 1;
 
-    [Key(9)]
     public required NodeId Node { get; init; }
 
     /// <summary>Gets the random id of the sender's data directory, which changes if the node is wiped.</summary>
-    [Key(10)]
     public required Incarnation Incarnation { get; init; }
 
     /// <summary>Gets the node that the sender wants to reach.</summary>
-    [Key(11)]
     public required NodeId Target { get; init; }
 
     /// <summary>
     /// Gets whether the sender is not a member of any shard according to its own state. This is the case at a node's first start,
     /// and for a wiped node until the membership lists its new data directory instead of the old one.
     /// </summary>
-    [Key(12)]
     public bool Blank { get; init; }
 
     /// <summary>Gets a random value generated at every start. It distinguishes two processes that run as the same node.</summary>
-    [Key(15)]
     public ulong Process { get; init; }
 
-    [Key(13)]
     public string HttpAddress { get; init; } = "";
 
-    [Key(14)]
     public string PeerAddress { get; init; } = "";
 
     /// <summary>
@@ -88,6 +71,49 @@ public sealed record Handshake : IControlMessage
             ?? Difference("EntryFormat", mine.EntryFormat, theirs.EntryFormat, node)
             ?? Difference("ApplyLevel", mine.ApplyLevel, theirs.ApplyLevel, node)
             ?? Difference("CheckpointFormat", mine.CheckpointFormat, theirs.CheckpointFormat, node);
+    }
+
+    static int IControlMessage<Handshake>.FieldCount => 16;
+
+    static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
+        new()
+        {
+            ClusterId = reader.ReadText(),
+            ProtocolVersion = reader.ReadUInt16(),
+            Shards = reader.ReadInt32(),
+            Durability = reader.ReadText(),
+            HeartbeatMs = reader.ReadInt32(),
+            ElectionTimeoutMs = reader.ReadInt32(),
+            EntryFormat = reader.ReadByte(),
+            ApplyLevel = reader.ReadByte(),
+            CheckpointFormat = reader.ReadByte(),
+            Node = new NodeId(reader.ReadInt32()),
+            Incarnation = new Incarnation(reader.ReadUInt64()),
+            Target = new NodeId(reader.ReadInt32()),
+            Blank = reader.ReadBoolean(),
+            HttpAddress = reader.ReadText(),
+            PeerAddress = reader.ReadText(),
+            Process = reader.ReadUInt64(),
+        };
+
+    void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
+    {
+        writer.Write(ClusterId);
+        writer.Write(ProtocolVersion);
+        writer.Write(Shards);
+        writer.Write(Durability);
+        writer.Write(HeartbeatMs);
+        writer.Write(ElectionTimeoutMs);
+        writer.Write(EntryFormat);
+        writer.Write(ApplyLevel);
+        writer.Write(CheckpointFormat);
+        writer.Write(Node.Value);
+        writer.Write(Incarnation.Value);
+        writer.Write(Target.Value);
+        writer.Write(Blank);
+        writer.Write(HttpAddress);
+        writer.Write(PeerAddress);
+        writer.Write(Process);
     }
 
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;

@@ -8,12 +8,20 @@ namespace RaftQueue.Transport;
 /// Set if the dialer was rejected as a duplicate and still has no connection, which means that the listener's existing connection
 /// is dead.
 /// </param>
-[MessagePackObject]
-internal sealed record HelloMessage(
-    [property: Key(0)] ConnectionPurpose Purpose,
-    [property: Key(1)] bool ReplacesExisting,
-    [property: Key(2)] Handshake Handshake
-) : IControlMessage
+internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExisting, Handshake Handshake)
+    : IControlMessage<HelloMessage>
 {
-    public bool IsValid() => Purpose <= ConnectionPurpose.Transfer && Handshake is not null && Handshake.IsValid();
+    public static int FieldCount => 3;
+
+    public static HelloMessage ReadFields(ref MessagePackReader reader) =>
+        new((ConnectionPurpose)reader.ReadByte(), reader.ReadBoolean(), reader.ReadMessage<Handshake>());
+
+    public void WriteFields(ref MessagePackWriter writer)
+    {
+        writer.Write((byte)Purpose);
+        writer.Write(ReplacesExisting);
+        writer.WriteMessage(Handshake);
+    }
+
+    public bool IsValid() => Purpose <= ConnectionPurpose.Transfer && Handshake.IsValid();
 }

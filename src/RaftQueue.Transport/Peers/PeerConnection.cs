@@ -100,7 +100,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
 
     /// <summary>Sends one message, bypassing the queue. Allowed only before <see cref="RunAsync"/>.</summary>
     internal async ValueTask WriteAsync<T>(FrameKind kind, T message, CancellationToken cancellationToken)
-        where T : IControlMessage
+        where T : IControlMessage<T>
     {
         using var frame = new PooledBuffer();
         frame.GetSpan(FrameHeader.Size);

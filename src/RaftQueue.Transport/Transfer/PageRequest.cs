@@ -4,9 +4,34 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport;
 
 /// <summary>A request for data pages and hash tree nodes of the checkpoint that is open on this connection.</summary>
-[MessagePackObject]
-internal sealed record PageRequest([property: Key(0)] PageName[] Names) : IControlMessage
+internal sealed record PageRequest(PageName[] Names) : IControlMessage<PageRequest>
 {
+    public static int FieldCount => 1;
+
+    public static PageRequest ReadFields(ref MessagePackReader reader)
+    {
+        var names = new PageName[reader.ReadCount(max: TransferLimits.MaxNames)];
+        for (int i = 0; i < names.Length; i++)
+        {
+            reader.ReadCount(min: 3, max: 3);
+            names[i] = new PageName(reader.ReadInt32(), reader.ReadUInt32(), reader.ReadUInt64());
+        }
+
+        return new PageRequest(names);
+    }
+
+    public void WriteFields(ref MessagePackWriter writer)
+    {
+        writer.WriteArrayHeader(Names.Length);
+        foreach (PageName name in Names)
+        {
+            writer.WriteArrayHeader(3);
+            writer.Write(name.Level);
+            writer.Write(name.Number);
+            writer.Write(name.Hash);
+        }
+    }
+
     public bool IsValid() =>
         Names is { Length: > 0 and <= TransferLimits.MaxNames } && Array.TrueForAll(Names, name => name.IsValid);
 }

@@ -6,11 +6,7 @@ namespace RaftQueue.Transport;
 /// <summary>The response to a <see cref="PageRequest"/>.</summary>
 /// <param name="Found">Whether each requested page was found. Empty if the checkpoint is no longer retained.</param>
 /// <param name="Contents">The pages that were found, concatenated.</param>
-[MessagePackObject]
-internal sealed record PageResponse(
-    [property: Key(0)] IReadOnlyList<bool> Found,
-    [property: Key(1)] ReadOnlyMemory<byte> Contents
-) : IControlMessage
+internal sealed record PageResponse(IReadOnlyList<bool> Found, ReadOnlyMemory<byte> Contents) : IControlMessage<PageResponse>
 {
     /// <summary>Reads the requested pages into <paramref name="buffer"/>. The response refers to that buffer.</summary>
     public static PageResponse Read(ITransferReader reader, PageName[] names, Memory<byte> buffer)
@@ -19,6 +15,16 @@ internal sealed record PageResponse(
         return reader.TryRead(names, found, buffer.Span, out int written)
             ? new PageResponse(found, buffer[..written])
             : new PageResponse([], default);
+    }
+
+    public static int FieldCount => 2;
+
+    public static PageResponse ReadFields(ref MessagePackReader reader) => new(reader.ReadFlags(), reader.ReadBinary());
+
+    public void WriteFields(ref MessagePackWriter writer)
+    {
+        writer.WriteFlags(Found);
+        writer.Write(Contents.Span);
     }
 
     public bool IsValid() => Contents.Length <= TransferLimits.MaxContentBytes;

@@ -7,9 +7,7 @@ namespace RaftQueue.Transport;
 /// The response to a <see cref="TransferRequest"/>: whether a checkpoint was opened and, if so, its metadata. It is encoded as
 /// the MessagePack array <c>[ outcome, info bin ]</c>.
 /// </summary>
-[MessagePackObject]
-internal sealed record TransferHead([property: Key(0)] TransferOutcome Outcome, [property: Key(1)] ReadOnlyMemory<byte> Info)
-    : IControlMessage
+internal sealed record TransferHead(TransferOutcome Outcome, ReadOnlyMemory<byte> Info) : IControlMessage<TransferHead>
 {
     /// <summary>
     /// Creates the response for the checkpoint that a request opened. <paramref name="reader"/> is null if none is available.
@@ -23,6 +21,17 @@ internal sealed record TransferHead([property: Key(0)] TransferOutcome Outcome, 
         return reader is null
             ? new TransferHead(TransferOutcome.NotAvailable, default)
             : new TransferHead(TransferOutcome.Opened, reader.InfoBytes);
+    }
+
+    public static int FieldCount => 2;
+
+    public static TransferHead ReadFields(ref MessagePackReader reader) =>
+        new((TransferOutcome)reader.ReadByte(), reader.ReadBinary());
+
+    public void WriteFields(ref MessagePackWriter writer)
+    {
+        writer.Write((byte)Outcome);
+        writer.Write(Info.Span);
     }
 
     public bool IsValid() => Outcome <= TransferOutcome.NotAvailable && Info.Length <= TransferLimits.MaxInfoBytes;

@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using RaftQueue.Output;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Bench;
 
@@ -86,37 +88,39 @@ internal sealed record BenchReport
             writer.WriteLine($"ended early: {failure}");
     }
 
-    public object ToJson() =>
-        new
+    public JsonObject ToJson() =>
+        new JsonObject
         {
-            mode = Mode,
-            durability = Durability,
-            connections = Options.Connections,
-            batch = Options.Batch,
-            payloadBytes = Options.PayloadBytes,
-            delayOverMs = Options.DelayOverMs > 0 ? Options.DelayOverMs : (long?)null,
-            pullAheadMs = Options.Mode == BenchMode.Reschedule ? Options.PullAheadMs : (long?)null,
-            wantedJobsPerSecond = Options.Rate,
-            jobs = Jobs,
-            seconds = Tally.Elapsed.TotalSeconds,
-            jobsPerSecond = Math.Round(Jobs / Tally.Elapsed.TotalSeconds, 1),
-            enqueue = Options.Mode == BenchMode.Reschedule ? null : Enqueues.ToJson(),
-            lease = Options.Mode == BenchMode.Enqueue ? null : Leases.ToJson(),
-            ack = Options.Mode == BenchMode.Cycle ? Acks.ToJson() : null,
-            reschedule = Options.Mode == BenchMode.Reschedule ? Acks.ToJson() : null,
-            serversCpuSeconds = ServersTime,
-            servers = Servers.Select(server => new
+            ["mode"] = Mode,
+            ["durability"] = Durability,
+            ["connections"] = Options.Connections,
+            ["batch"] = Options.Batch,
+            ["payloadBytes"] = Options.PayloadBytes,
+            ["delayOverMs"] = Options.DelayOverMs > 0 ? Options.DelayOverMs : (long?)null,
+            ["pullAheadMs"] = Options.Mode == BenchMode.Reschedule ? Options.PullAheadMs : (long?)null,
+            ["wantedJobsPerSecond"] = Options.Rate,
+            ["jobs"] = Jobs,
+            ["seconds"] = Tally.Elapsed.TotalSeconds,
+            ["jobsPerSecond"] = Math.Round(Jobs / Tally.Elapsed.TotalSeconds, 1),
+            ["enqueue"] = Options.Mode == BenchMode.Reschedule ? null : Enqueues.ToJson(),
+            ["lease"] = Options.Mode == BenchMode.Enqueue ? null : Leases.ToJson(),
+            ["ack"] = Options.Mode == BenchMode.Cycle ? Acks.ToJson() : null,
+            ["reschedule"] = Options.Mode == BenchMode.Reschedule ? Acks.ToJson() : null,
+            ["serversCpuSeconds"] = ServersTime,
+            ["servers"] = Servers.ToJsonArray(server => new JsonObject
             {
-                address = server.Address.GetLeftPart(UriPartial.Authority),
-                leads = server.Leads,
-                cpuSeconds = server.ProcessorSeconds,
-                cpuMicrosecondsPerJob = server.ProcessorSeconds is { } seconds ? Math.Round(PerJob(seconds), 1) : (double?)null,
-                residentBytes = server.ResidentBytes,
+                ["address"] = server.Address.GetLeftPart(UriPartial.Authority),
+                ["leads"] = server.Leads,
+                ["cpuSeconds"] = server.ProcessorSeconds,
+                ["cpuMicrosecondsPerJob"] = server.ProcessorSeconds is { } seconds
+                    ? Math.Round(PerJob(seconds), 1)
+                    : (double?)null,
+                ["residentBytes"] = server.ResidentBytes,
             }),
-            ownCpuSeconds = OwnProcessorTime.TotalSeconds,
-            rejected = Tally.Refused,
-            unknown = Tally.Unknown,
-            failure = Tally.Failure,
+            ["ownCpuSeconds"] = OwnProcessorTime.TotalSeconds,
+            ["rejected"] = Tally.Refused,
+            ["unknown"] = Tally.Unknown,
+            ["failure"] = Tally.Failure,
         };
 
     /// <summary>Converts a total in seconds to microseconds per job.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using RaftQueue.Output;
 using RaftQueue.Primitives;
 
@@ -52,15 +53,15 @@ internal sealed class DiskBench
         table.Write(writer);
     }
 
-    public object ToJson() =>
-        new
+    public JsonObject ToJson() =>
+        new JsonObject
         {
-            writes = _writes.Count,
-            seconds = _elapsed.TotalSeconds,
-            p50Ms = _writes.PercentileMs(0.5),
-            p90Ms = _writes.PercentileMs(0.9),
-            p99Ms = _writes.PercentileMs(0.99),
-            p999Ms = _writes.PercentileMs(0.999),
-            maxMs = _writes.MaxMs,
+            ["writes"] = _writes.Count,
+            ["seconds"] = _elapsed.TotalSeconds,
+            ["p50Ms"] = _writes.PercentileMs(0.5),
+            ["p90Ms"] = _writes.PercentileMs(0.9),
+            ["p99Ms"] = _writes.PercentileMs(0.99),
+            ["p999Ms"] = _writes.PercentileMs(0.999),
+            ["maxMs"] = _writes.MaxMs,
         };
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using RaftQueue.Output;
 
 namespace RaftQueue.Bench;
@@ -61,14 +62,14 @@ internal sealed class LatencyHistogram
             ),
         ];
 
-    public object ToJson() =>
-        new
+    public JsonObject ToJson() =>
+        new JsonObject
         {
-            count = Count,
-            p50Ms = PercentileMs(0.5),
-            p90Ms = PercentileMs(0.9),
-            p99Ms = PercentileMs(0.99),
-            p999Ms = PercentileMs(0.999),
-            maxMs = MaxMs,
+            ["count"] = Count,
+            ["p50Ms"] = PercentileMs(0.5),
+            ["p90Ms"] = PercentileMs(0.9),
+            ["p99Ms"] = PercentileMs(0.99),
+            ["p999Ms"] = PercentileMs(0.999),
+            ["maxMs"] = MaxMs,
         };
 }

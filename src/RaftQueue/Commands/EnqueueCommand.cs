@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Lines;
 using RaftQueue.Output;
@@ -154,12 +155,12 @@ internal static class EnqueueCommand
         bool? replaced = job.Duplicate ? job.Replaced : null;
         if (json)
             JsonLine.Write(
-                new
+                new JsonObject
                 {
-                    id = job.Id,
-                    state = job.State.ToString().ToLowerInvariant(),
-                    duplicate = job.Duplicate ? true : (bool?)null,
-                    replaced,
+                    ["id"] = job.Id,
+                    ["state"] = job.State.ToString().ToLowerInvariant(),
+                    ["duplicate"] = job.Duplicate ? true : (bool?)null,
+                    ["replaced"] = replaced,
                 }
             );
         else

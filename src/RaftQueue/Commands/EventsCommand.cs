@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Output;
 
@@ -36,13 +37,13 @@ internal static class EventsCommand
         string? to = jobEvent.To?.ToString().ToLowerInvariant();
         if (isJson)
             JsonLine.Write(
-                new
+                new JsonObject
                 {
-                    job = jobEvent.Job,
-                    queue = jobEvent.Queue,
-                    from,
-                    to,
-                    at = Times.Text(jobEvent.At),
+                    ["job"] = jobEvent.Job,
+                    ["queue"] = jobEvent.Queue,
+                    ["from"] = from,
+                    ["to"] = to,
+                    ["at"] = Times.Text(jobEvent.At),
                 }
             );
         else

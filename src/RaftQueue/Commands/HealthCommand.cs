@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Output;
 
@@ -40,7 +41,7 @@ internal static class HealthCommand
                     http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
                 (bool isReady, string message) = await ProbeAsync(http, address);
                 if (parsed.GetValue(json))
-                    JsonLine.Write(new { ready = isReady, message });
+                    JsonLine.Write(new JsonObject { ["ready"] = isReady, ["message"] = message });
                 else
                     Console.Out.WriteLine(message);
                 return isReady ? ExitCode.Success : ExitCode.Failed;

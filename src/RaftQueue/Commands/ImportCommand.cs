@@ -1,6 +1,8 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using RaftQueue.Import;
 using RaftQueue.Output;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Commands;
 
@@ -127,31 +129,31 @@ internal static class ImportCommand
             long[] moved = [.. Enum.GetValues<JobKind>().Select(kind => tally[kind])];
             if (json)
             {
-                var reasons = tally.Skipped.Select(static jobs => new
+                JsonArray reasons = tally.Skipped.ToJsonArray(static jobs => new JsonObject
                 {
-                    reason = jobs.Key,
-                    count = jobs.Value.Count,
-                    firstId = jobs.Value.FirstId,
+                    ["reason"] = jobs.Key,
+                    ["count"] = jobs.Value.Count,
+                    ["firstId"] = jobs.Value.FirstId,
                 });
                 JsonLine.Write(
-                    new
+                    new JsonObject
                     {
-                        queue,
-                        waiting = tally[JobKind.Waiting],
-                        scheduled = tally[JobKind.Scheduled],
-                        retrying = tally[JobKind.Retrying],
-                        dead = tally[JobKind.Dead],
-                        schedules = tally.Schedules,
-                        alreadyImported = tally.AlreadyImported,
-                        notMoved = reasons,
-                        notCarriedOver = tally.Dropped.Select(static jobs => new
+                        ["queue"] = queue,
+                        ["waiting"] = tally[JobKind.Waiting],
+                        ["scheduled"] = tally[JobKind.Scheduled],
+                        ["retrying"] = tally[JobKind.Retrying],
+                        ["dead"] = tally[JobKind.Dead],
+                        ["schedules"] = tally.Schedules,
+                        ["alreadyImported"] = tally.AlreadyImported,
+                        ["notMoved"] = reasons,
+                        ["notCarriedOver"] = tally.Dropped.ToJsonArray(static jobs => new JsonObject
                         {
-                            property = jobs.Key,
-                            count = jobs.Value.Count,
-                            firstId = jobs.Value.FirstId,
+                            ["property"] = jobs.Key,
+                            ["count"] = jobs.Value.Count,
+                            ["firstId"] = jobs.Value.FirstId,
                         }),
-                        paused = tally.IsPaused,
-                        renamedTo = tally.RenamedTo,
+                        ["paused"] = tally.IsPaused,
+                        ["renamedTo"] = tally.RenamedTo,
                     }
                 );
             }
@@ -169,7 +171,7 @@ internal static class ImportCommand
         if (json)
         {
             foreach (UnreadData data in report.Unread)
-                JsonLine.Write(new { key = data.Key, notRead = data.Content });
+                JsonLine.Write(new JsonObject { ["key"] = data.Key, ["notRead"] = data.Content });
         }
         else
         {

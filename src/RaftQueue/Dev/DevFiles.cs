@@ -1,8 +1,11 @@
 using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using RaftQueue.Commands;
 using RaftQueue.Output;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Dev;
 
@@ -16,10 +19,6 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private const int PeerPortOffset = 1000;
     private const int SuggestedPortOffset = 100;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-    private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
-    {
-        RespectRequiredConstructorParameters = true,
-    };
 
     /// <summary>
     /// Gets the port on which node 1 serves Faktory clients (the other nodes use the following ports), or null if Faktory support
@@ -78,11 +77,11 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
             files.WriteConfig(node, secret);
         Write(
             file,
-            new
+            new JsonObject
             {
-                nodes = files.Nodes,
-                port = files.Port,
-                peerPort = files.PeerPort,
+                ["nodes"] = files.Nodes,
+                ["port"] = files.Port,
+                ["peerPort"] = files.PeerPort,
             }
         );
         return files;
@@ -92,7 +91,10 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     {
         try
         {
-            return JsonSerializer.Deserialize<DevFiles>(File.ReadAllBytes(file), Strict)! with { Directory = directory };
+            return JsonSerializer.Deserialize(File.ReadAllBytes(file), DevFilesJson.Default.DevFiles)! with
+            {
+                Directory = directory,
+            };
         }
         catch (JsonException exception)
         {
@@ -138,23 +140,23 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private void WriteConfig(int node, string secret) =>
         Write(
             ConfigFile(node),
-            new
+            new JsonObject
             {
-                RaftQueue = new
+                ["RaftQueue"] = new JsonObject
                 {
-                    ClusterId = "dev",
-                    NodeId = node,
-                    DataDirectory = Path.Combine(Directory, $"node{node}"),
-                    Http = HttpText(node),
-                    Peer = Peer(node),
-                    ClusterSecret = secret,
-                    Members = Enumerable
+                    ["ClusterId"] = "dev",
+                    ["NodeId"] = node,
+                    ["DataDirectory"] = Path.Combine(Directory, $"node{node}"),
+                    ["Http"] = HttpText(node),
+                    ["Peer"] = Peer(node),
+                    ["ClusterSecret"] = secret,
+                    ["Members"] = Enumerable
                         .Range(1, Nodes)
-                        .Select(member => new
+                        .ToJsonArray(member => new JsonObject
                         {
-                            Id = member,
-                            Peer = Peer(member),
-                            Http = HttpText(member),
+                            ["Id"] = member,
+                            ["Peer"] = Peer(member),
+                            ["Http"] = HttpText(member),
                         }),
                 },
             }
@@ -165,9 +167,13 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
     private string Peer(int node) => $"127.0.0.1:{PeerPort + node - 1}";
 
     /// <summary>Writes a JSON file that only its owner can read.</summary>
-    private static void Write<T>(string file, T content)
+    private static void Write(string file, JsonObject content)
     {
         using var writer = new StreamWriter(PrivateFile.Create(file));
-        writer.WriteLine(JsonSerializer.Serialize(content, Indented));
+        writer.WriteLine(content.ToJsonString(Indented));
     }
 }
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(DevFiles))]
+internal sealed partial class DevFilesJson : JsonSerializerContext;

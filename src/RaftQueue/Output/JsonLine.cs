@@ -1,22 +1,36 @@
+using System.Buffers;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization;
+using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Output;
 
 /// <summary>Writes one JSON object per line to standard output.</summary>
 internal static class JsonLine
 {
-    private static readonly JsonSerializerOptions Options = new()
+    private static readonly JsonWriterOptions Options = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         MaxDepth = 1000, // deep enough for any payload that the cluster has accepted
     };
 
-    /// <summary>
-    /// Writes a value with unchanged property names, omitting nulls. A <see cref="JsonElement"/> keeps its number formatting and
-    /// key order, but not its line breaks.
-    /// </summary>
-    public static void Write<T>(T value) => Console.Out.WriteLine(JsonSerializer.Serialize(value, Options));
+    /// <summary>Writes an object without its null members.</summary>
+    public static void Write(JsonObject value)
+    {
+        value.RemoveNullMembers();
+        Write(writer => value.WriteTo(writer));
+    }
+
+    /// <summary>Writes a value with its original number formatting and key order, but without its line breaks.</summary>
+    public static void Write(JsonElement value) => Write(value.WriteTo);
+
+    private static void Write(Action<Utf8JsonWriter> write)
+    {
+        var line = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(line, Options))
+            write(writer);
+        Console.Out.WriteLine(Encoding.UTF8.GetString(line.WrittenSpan));
+    }
 }

@@ -31,9 +31,12 @@ internal static partial class DatabaseAddress
         return uri.Scheme switch
         {
             // The relay has no session state to reset, and behind a pooler, DISCARD ALL would reset another client's session.
-            "postgres" or "postgresql" => NpgsqlDataSource.Create(
-                Fill(new NpgsqlConnectionStringBuilder { NoResetOnClose = true }, uri, "Host", "Username")
-            ),
+            "postgres" or "postgresql" => new NpgsqlSlimDataSourceBuilder(
+                Fill(new NpgsqlConnectionStringBuilder { NoResetOnClose = true }, uri, "Host", "Username").ConnectionString
+            )
+                .EnableTransportSecurity()
+                .EnableIntegratedSecurity()
+                .Build(),
             "mysql" or "mariadb" => new MySqlDataSource(
                 Fill(new MySqlConnectionStringBuilder(), uri, "Server", "User ID").ConnectionString
             ),

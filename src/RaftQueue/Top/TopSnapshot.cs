@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Top;
 
@@ -10,41 +12,43 @@ namespace RaftQueue.Top;
 /// </param>
 internal sealed record TopSnapshot(IReadOnlyList<QueueRates> Queues, IReadOnlyList<Job> Running, ClusterInfo Cluster)
 {
-    public object ToJson() =>
-        new
+    public JsonObject ToJson() =>
+        new JsonObject
         {
-            queues = Queues.Select(queue => new
+            ["queues"] = Queues.ToJsonArray(queue => new JsonObject
             {
-                name = queue.Info.Name,
-                paused = queue.Info.Paused,
-                ready = queue.Info.Counts.Ready,
-                leased = queue.Info.Counts.Leased,
-                scheduled = queue.Info.Counts.Scheduled,
-                retrying = queue.Info.Retrying,
-                blocked = queue.Info.Counts.Blocked,
-                dead = queue.Info.Counts.Dead,
-                enqueuedPerSecond = queue.Enqueued,
-                succeededPerSecond = queue.Succeeded,
-                failedPerSecond = queue.Failed,
+                ["name"] = queue.Info.Name,
+                ["paused"] = queue.Info.Paused,
+                ["ready"] = queue.Info.Counts.Ready,
+                ["leased"] = queue.Info.Counts.Leased,
+                ["scheduled"] = queue.Info.Counts.Scheduled,
+                ["retrying"] = queue.Info.Retrying,
+                ["blocked"] = queue.Info.Counts.Blocked,
+                ["dead"] = queue.Info.Counts.Dead,
+                ["enqueuedPerSecond"] = queue.Enqueued,
+                ["succeededPerSecond"] = queue.Succeeded,
+                ["failedPerSecond"] = queue.Failed,
             }),
-            running = Running.Select(job => new
+            ["running"] = Running.ToJsonArray(job => new JsonObject
             {
-                id = job.Id,
-                queue = job.Queue,
-                worker = job.Lease?.Worker,
-                startedAt = job.StartedAt,
-                attempt = job.Attempt,
+                ["id"] = job.Id,
+                ["queue"] = job.Queue,
+                ["worker"] = job.Lease?.Worker,
+                ["startedAt"] = job.StartedAt,
+                ["attempt"] = job.Attempt,
             }),
-            nodes = Cluster.Shards.SelectMany(shard =>
-                shard.Members.Select(member => new
-                {
-                    shard = shard.Id,
-                    id = member.Id,
-                    role = TopScreen.Role(shard, member),
-                    http = member.Http,
-                    reachable = member.Reachable,
-                    lagMs = member.Lag?.TotalMilliseconds,
-                })
-            ),
+            ["nodes"] = Cluster
+                .Shards.SelectMany(shard =>
+                    shard.Members.Select(member => new JsonObject
+                    {
+                        ["shard"] = shard.Id,
+                        ["id"] = member.Id,
+                        ["role"] = TopScreen.Role(shard, member),
+                        ["http"] = member.Http,
+                        ["reachable"] = member.Reachable,
+                        ["lagMs"] = member.Lag?.TotalMilliseconds,
+                    })
+                )
+                .ToJsonArray(static node => node),
         };
 }

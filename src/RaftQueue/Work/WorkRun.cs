@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text;
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Output;
 
@@ -78,14 +79,14 @@ internal sealed class WorkRun(
         string? error = outcome.ErrorMessage;
         if (json)
             JsonLine.Write(
-                new
+                new JsonObject
                 {
-                    id = run.Job.Id,
-                    queue = run.Job.Queue,
-                    attempt = run.Job.Attempt,
-                    fence = run.Fence,
-                    outcome = word,
-                    error,
+                    ["id"] = run.Job.Id,
+                    ["queue"] = run.Job.Queue,
+                    ["attempt"] = run.Job.Attempt,
+                    ["fence"] = run.Fence,
+                    ["outcome"] = word,
+                    ["error"] = error,
                 }
             );
         else

@@ -16,8 +16,7 @@ internal static partial class Run
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// The directory of the program under test. CI points to the published build, which is what users run and starts faster
-    /// because it is precompiled.
+    /// The directory of the program under test. CI points to the native executable, which is what users run.
     /// </summary>
     private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED")
         ?? AppContext.BaseDirectory;

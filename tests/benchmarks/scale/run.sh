@@ -34,7 +34,7 @@ else
   trap 'rm -rf "$work"' EXIT
 fi
 { dotnet build -c Release -v q -nologo RaftQueue.Scale.csproj \
-  && dotnet publish -c Release -v q -nologo ../../../src/RaftQueue -o "$work/program"; } >"$work/build" 2>&1 \
+  && ../../scripts/publish.sh "$work/program"; } >"$work/build" 2>&1 \
   || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 if [ -n "$compare" ]; then ./compare.sh "$compare" || { echo "0 passed, 1 failed"; exit 1; }; fi
 bin/Release/net10.0/RaftQueue.Scale "$work/program/raftqueue" "$work" ${options[@]+"${options[@]}"}

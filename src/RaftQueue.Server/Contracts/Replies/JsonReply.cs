@@ -1,27 +1,22 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization;
+using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>
-/// Serializes infrequent responses from objects whose member names match the API contract. Null members are omitted.
-/// </summary>
+/// <summary>Serializes infrequent responses, for which building a tree of JSON nodes is fast enough.</summary>
 internal static class JsonReply
 {
-    private static readonly JsonSerializerOptions Options = new()
+    private static readonly JsonSerializerOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>Omits null members, except a shard's <c>leader</c>, which the API reports as null if it is unknown.</summary>
+    public static byte[] Write(JsonObject reply)
     {
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
-
-    /// <summary>
-    /// An explicit JSON null, for members that must appear in the response. A member that is a C# null is omitted.
-    /// </summary>
-    public static JsonElement Null { get; } = JsonSerializer.SerializeToElement<object?>(null);
-
-    public static byte[] Write(object reply) => JsonSerializer.SerializeToUtf8Bytes(reply, Options);
+        reply.RemoveNullMembers(except: "leader");
+        return Encoding.UTF8.GetBytes(reply.ToJsonString(Options));
+    }
 
     /// <summary>Formats Unix milliseconds as an RFC 3339 time in UTC.</summary>
     public static string Time(long unixMs)

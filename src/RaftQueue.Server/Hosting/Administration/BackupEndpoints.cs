@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -43,7 +44,7 @@ internal static class BackupEndpoints
         context.ReleaseScratch();
         if (await TakeCheckpointsAsync(context) is { } problem)
             return problem;
-        return await context.WriteAsync(StatusCodes.Status200OK, new { });
+        return await context.WriteAsync(StatusCodes.Status200OK, new JsonObject());
     }
 
     private static async Task<Problem?> BackUpAsync(RequestContext context)

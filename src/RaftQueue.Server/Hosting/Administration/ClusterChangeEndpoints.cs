@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -35,7 +36,10 @@ internal static class ClusterChangeEndpoints
         var change = new ClusterChange(ClusterChangeKind.Lead, request.To);
         if (await ChangeAsync(context, shards, change) is { } refused)
             return refused;
-        var led = new { shards = shards.Select(shard => new { id = shard.Value, leader = request.To.Value }) };
+        var led = new JsonObject
+        {
+            ["shards"] = shards.ToJsonArray(shard => new JsonObject { ["id"] = shard.Value, ["leader"] = request.To.Value }),
+        };
         return await context.WriteAsync(StatusCodes.Status200OK, led);
     }
 
@@ -52,11 +56,11 @@ internal static class ClusterChangeEndpoints
             return refused;
         return await context.WriteAsync(
             StatusCodes.Status202Accepted,
-            new
+            new JsonObject
             {
-                id = request.Id.Value,
-                peer = request.Peer,
-                http = request.Http,
+                ["id"] = request.Id.Value,
+                ["peer"] = request.Peer,
+                ["http"] = request.Http,
             }
         );
     }
@@ -71,7 +75,7 @@ internal static class ClusterChangeEndpoints
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
         if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
             return refused;
-        return await context.WriteAsync(StatusCodes.Status202Accepted, new { id });
+        return await context.WriteAsync(StatusCodes.Status202Accepted, new JsonObject { ["id"] = id });
     }
 
     /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Pages;
@@ -47,99 +48,108 @@ internal static class ClusterEndpoints
         );
     }
 
-    internal static object Describe(
+    internal static JsonObject Describe(
         NodeStatus status,
         Dictionary<ushort, (LogIndex Index, ulong Hash)?> hashes,
         string durability,
         DateTimeOffset? certificateExpiresAt = null
     ) =>
-        new
+        new JsonObject
         {
-            clusterId = status.ClusterId,
-            nodeId = status.NodeId.Value,
-            version = Version,
-            durability,
-            peerCertificateExpiresAt = certificateExpiresAt is { } expiresAt
+            ["clusterId"] = status.ClusterId,
+            ["nodeId"] = status.NodeId.Value,
+            ["version"] = Version,
+            ["durability"] = durability,
+            ["peerCertificateExpiresAt"] = certificateExpiresAt is { } expiresAt
                 ? JsonReply.Time(expiresAt.ToUnixTimeMilliseconds())
                 : null,
-            diskFull = status.IsDiskFull,
-            shards = status.Shards.Select(shard => Describe(shard, hashes[shard.Id.Value])),
-            loops = status.Loops.Select(static loop => new { name = loop.Name, longestTurnUs = loop.LongestTurnMicroseconds }),
-        };
-
-    private static object Describe(ShardStatus shard, (LogIndex Index, ulong Hash)? hash) =>
-        new
-        {
-            id = shard.Id.Value,
-            role = shard.Role,
-            term = shard.Term.Value,
-            leader = shard.Leader.IsNone ? JsonReply.Null : (object)shard.Leader.Value,
-            commitIndex = shard.CommitIndex.Value,
-            appliedIndex = shard.AppliedIndex.Value,
-            lastIndex = shard.LastIndex.Value,
-            stateHash = hash is { } known
-                ? new { index = known.Index.Value, hash = known.Hash.ToString("x16", CultureInfo.InvariantCulture) }
-                : null,
-            pages = Describe(shard.Pages, shard.Checkpoint),
-            idempotencyKeys = shard.IdempotencyKeys.Count,
-            maxIdempotencyKeys = shard.IdempotencyKeys.Max,
-            members = shard.Members.Select(static member => new
+            ["diskFull"] = status.IsDiskFull,
+            ["shards"] = status.Shards.ToJsonArray(shard => Describe(shard, hashes[shard.Id.Value])),
+            ["loops"] = status.Loops.ToJsonArray(static loop => new JsonObject
             {
-                id = member.Id.Value,
-                http = member.Http,
-                role = member.IsVoter ? "voter" : "learner",
-                matchIndex = member.MatchIndex.Value,
-                lagMs = member.LagMs,
-                reachable = member.Reachable,
+                ["name"] = loop.Name,
+                ["longestTurnUs"] = loop.LongestTurnMicroseconds,
             }),
-            transfer = shard.Transfer is not { } transfer
-                ? null
-                : new
-                {
-                    index = transfer.Index.Value,
-                    phase = transfer.Phase,
-                    from = OrNull(transfer.From),
-                    pagesDone = transfer.PagesDone,
-                    pagesNeeded = transfer.PagesNeeded,
-                    bytes = transfer.Bytes,
-                },
-            repair = shard.Repair is not { } repair
-                ? null
-                : new
-                {
-                    phase = repair.Phase,
-                    from = OrNull(repair.From),
-                    pagesDone = repair.PagesDone,
-                    pagesNeeded = repair.PagesNeeded,
-                    bytes = repair.Bytes,
-                },
-            inDoubt = shard.IsStateUnconfirmed ? true : (bool?)null,
-            logIncomplete = shard.IsLogIncomplete ? true : (bool?)null,
         };
 
-    private static object Describe(PageCounters pages, CheckpointStatus checkpoint) =>
-        new
+    private static JsonObject Describe(ShardStatus shard, (LogIndex Index, ulong Hash)? hash) =>
+        new JsonObject
         {
-            allocated = pages.AllocatedPages,
-            resident = pages.ResidentPages,
-            changed = pages.DirtyPages,
-            coldReads = pages.ColdReads,
-            evictions = pages.Evictions,
-            evictionWrites = pages.EvictionWrites,
-            evictionWaits = pages.EvictionWaits,
-            longestEvictionUs = pages.LongestEvictionMicroseconds,
-            longestPauseUs = checkpoint.LongestPauseMicroseconds,
-            fetchedBytes = checkpoint.FetchedBytes,
-            repairedPages = checkpoint.RepairedPages,
-            checkpoint = checkpoint.Index == LogIndex.Zero
-                ? null
-                : new
+            ["id"] = shard.Id.Value,
+            ["role"] = shard.Role,
+            ["term"] = shard.Term.Value,
+            ["leader"] = OrNull(shard.Leader),
+            ["commitIndex"] = shard.CommitIndex.Value,
+            ["appliedIndex"] = shard.AppliedIndex.Value,
+            ["lastIndex"] = shard.LastIndex.Value,
+            ["stateHash"] = hash is { } known
+                ? new JsonObject
                 {
-                    index = checkpoint.Index.Value,
-                    durationMs = checkpoint.Microseconds / 1000,
-                    bytes = checkpoint.Bytes,
-                    fileBytes = checkpoint.FileBytes,
+                    ["index"] = known.Index.Value,
+                    ["hash"] = known.Hash.ToString("x16", CultureInfo.InvariantCulture),
+                }
+                : null,
+            ["pages"] = Describe(shard.Pages, shard.Checkpoint),
+            ["idempotencyKeys"] = shard.IdempotencyKeys.Count,
+            ["maxIdempotencyKeys"] = shard.IdempotencyKeys.Max,
+            ["members"] = shard.Members.ToJsonArray(static member => new JsonObject
+            {
+                ["id"] = member.Id.Value,
+                ["http"] = member.Http,
+                ["role"] = member.IsVoter ? "voter" : "learner",
+                ["matchIndex"] = member.MatchIndex.Value,
+                ["lagMs"] = member.LagMs,
+                ["reachable"] = member.Reachable,
+            }),
+            ["transfer"] = shard.Transfer is not { } transfer
+                ? null
+                : new JsonObject
+                {
+                    ["index"] = transfer.Index.Value,
+                    ["phase"] = transfer.Phase,
+                    ["from"] = OrNull(transfer.From),
+                    ["pagesDone"] = transfer.PagesDone,
+                    ["pagesNeeded"] = transfer.PagesNeeded,
+                    ["bytes"] = transfer.Bytes,
                 },
+            ["repair"] = shard.Repair is not { } repair
+                ? null
+                : new JsonObject
+                {
+                    ["phase"] = repair.Phase,
+                    ["from"] = OrNull(repair.From),
+                    ["pagesDone"] = repair.PagesDone,
+                    ["pagesNeeded"] = repair.PagesNeeded,
+                    ["bytes"] = repair.Bytes,
+                },
+            ["inDoubt"] = shard.IsStateUnconfirmed ? true : (bool?)null,
+            ["logIncomplete"] = shard.IsLogIncomplete ? true : (bool?)null,
+        };
+
+    private static JsonObject Describe(PageCounters pages, CheckpointStatus checkpoint) =>
+        new JsonObject
+        {
+            ["allocated"] = pages.AllocatedPages,
+            ["resident"] = pages.ResidentPages,
+            ["changed"] = pages.DirtyPages,
+            ["coldReads"] = pages.ColdReads,
+            ["evictions"] = pages.Evictions,
+            ["evictionWrites"] = pages.EvictionWrites,
+            ["evictionWaits"] = pages.EvictionWaits,
+            ["longestEvictionUs"] = pages.LongestEvictionMicroseconds,
+            ["longestPauseUs"] = checkpoint.LongestPauseMicroseconds,
+            ["fetchedBytes"] = checkpoint.FetchedBytes,
+            ["repairedPages"] = checkpoint.RepairedPages,
+            ["checkpoint"] =
+                checkpoint.Index == LogIndex.Zero
+                    ? null
+                    : new JsonObject
+                    {
+                        ["index"] = checkpoint.Index.Value,
+                        ["durationMs"] = checkpoint.Microseconds / 1000,
+                        ["bytes"] = checkpoint.Bytes,
+                        ["fileBytes"] = checkpoint.FileBytes,
+                    },
         };
 
     private static int? OrNull(NodeId node) => node.IsNone ? null : node.Value;

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -18,7 +19,7 @@ internal static class HealthEndpoints
             .MapGetAndHead(
                 "/healthz/live",
                 server.Handle(WorkLane.Status, static context =>
-                    context.WriteAsync(StatusCodes.Status200OK, new { status = "live" })
+                    context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" })
                 )
             )
             .AllowAnonymous();
@@ -27,7 +28,7 @@ internal static class HealthEndpoints
                 "/healthz/ready",
                 server.Handle(WorkLane.Status, static context =>
                     context.Server.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
-                        ? context.WriteAsync(StatusCodes.Status200OK, new { status = "ready" })
+                        ? context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" })
                         : Task.FromResult<Problem?>(
                             context.Server.IsRemoved
                                 ? Outcomes.NotApplied(NotAppliedReason.Removed)

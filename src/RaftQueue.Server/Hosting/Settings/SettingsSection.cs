@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
@@ -51,7 +52,7 @@ internal sealed class SettingsSection(IConfigurationSection section)
     /// Sets each property that has a <see cref="RangeAttribute"/> from the setting of the same name. The property's current value
     /// is the default.
     /// </summary>
-    public T Fill<T>(T options)
+    public T Fill<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T options)
         where T : notnull
     {
         foreach (PropertyInfo property in typeof(T).GetProperties())
@@ -71,7 +72,7 @@ internal sealed class SettingsSection(IConfigurationSection section)
     /// Reads the section's settings into the options, like <see cref="Fill"/>, but also rejects any setting that the options do
     /// not define.
     /// </summary>
-    public T FillAll<T>(T options)
+    public T FillAll<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T options)
         where T : notnull
     {
         Fill(options);

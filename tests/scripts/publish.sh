@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Puts the native executable that is shipped into DIRECTORY. If RAFTQUEUE_PUBLISHED names a directory with a build of the program,
+# as it does in .ci/run, that build is copied instead, which saves several minutes.
+#
+# Usage: publish.sh DIRECTORY. Needs gcc or clang.
+set -euo pipefail
+mkdir -p "$1"
+if [ -n "${RAFTQUEUE_PUBLISHED:-}" ]; then exec cp -r "$RAFTQUEUE_PUBLISHED/." "$1"; fi
+system="linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')"
+dotnet publish "$(dirname "$0")/../../src/RaftQueue" -c Release -r "$system" -v q -nologo -o "$1"
+rm -f "$1/raftqueue.dbg" # the debug symbols are several times as large as the program

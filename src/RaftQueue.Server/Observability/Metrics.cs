@@ -25,7 +25,7 @@ internal static class Metrics
             .AddView(instrument =>
                 instrument.Meter.Scope is { } other && other != scope
                     ? MetricStreamConfiguration.Drop
-                    : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name) }
+                    : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name, options.Shards) }
             )
             .AddPrometheusExporter(prometheus =>
             {
@@ -42,11 +42,16 @@ internal static class Metrics
     /// Returns the maximum number of time series (label combinations) for an instrument. Memory for all series is allocated up
     /// front. Series over the limit get the label <c>otel_metric_overflow</c> instead of their own.
     /// </summary>
-    private static int MaxSeriesOf(string instrument)
+    private static int MaxSeriesOf(string instrument, int shards)
     {
         if (instrument == QueueMetrics.Jobs)
             return QueueMetrics.MaxNames * JobStates.Count;
-        string[] many = ["raftqueue.queue.", "raftqueue.job.", "http.server.request."];
-        return many.Any(start => instrument.StartsWith(start, StringComparison.Ordinal)) ? QueueMetrics.MaxNames : 200;
+        if (StartsWithAny("raftqueue.queue.", "raftqueue.job.", "http.server.request."))
+            return QueueMetrics.MaxNames;
+        // These have one series per shard, per loop or per generation of the garbage collector. Others are labeled by error type.
+        return instrument != "dotnet.exceptions" && StartsWithAny("raftqueue.", "dotnet.") ? Math.Max(shards, 16) : 200;
+
+        bool StartsWithAny(params string[] prefixes) =>
+            prefixes.Any(prefix => instrument.StartsWith(prefix, StringComparison.Ordinal));
     }
 }

@@ -50,8 +50,14 @@ internal static class ControlMessageCodec
             return reader.End && message.IsValid();
         }
         catch (Exception exception)
-            when (exception is MessagePackSerializationException or EndOfStreamException or OverflowException)
+            when (exception
+                    is MessagePackSerializationException
+                        or EndOfStreamException
+                        or OverflowException
+                        or ArgumentOutOfRangeException
+            )
         {
+            // The reader reports a wrong type, truncated input, and numbers or lengths that are too large with these exceptions.
             message = null;
             return false;
         }

@@ -33,6 +33,7 @@ public readonly record struct FrameHeader(
 
     private const ushort Magic = 0x5172; // The bytes "rQ". A new frame format must use a new value.
     private const int CrcOffset = 28;
+    private static readonly FrameKind[] Kinds = Enum.GetValues<FrameKind>(); // Enum.IsDefined is slow in native code
 
     /// <summary>
     /// Writes this header and its checksum to the start of <paramref name="frame"/>. The payload of <see cref="Length"/> bytes
@@ -64,7 +65,7 @@ public readonly record struct FrameHeader(
         var kind = (FrameKind)data[2];
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(data[8..]);
         bool isValid =
-            Enum.IsDefined(kind)
+            Array.IndexOf(Kinds, kind) >= 0
             && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
             && BinaryPrimitives.ReadUInt16LittleEndian(data[6..]) == 0
             && length <= MaxPayloadBytes;

@@ -4,11 +4,12 @@ namespace RaftQueue.Transport;
 
 /// <summary>
 /// A pooled buffer of consecutive complete frames that are written to the socket together. It holds at most the size of one
-/// maximum-size frame.
+/// maximum-size frame, and grows on demand so that an idle connection uses little memory.
 /// </summary>
 internal sealed class SendChunk
 {
-    private byte[] _array = ArrayPool<byte>.Shared.Rent(FrameHeader.MaxFrameBytes);
+    private const int InitialBytes = 4 * 1024;
+    private byte[] _array = ArrayPool<byte>.Shared.Rent(InitialBytes);
 
     public int Length { get; private set; }
 
@@ -18,6 +19,14 @@ internal sealed class SendChunk
 
     public Span<byte> Append(int bytes)
     {
+        if (Length + bytes > _array.Length)
+        {
+            byte[] larger = ArrayPool<byte>.Shared.Rent(Length + bytes); // the pool rounds up to a power of two
+            Written.CopyTo(larger);
+            ArrayPool<byte>.Shared.Return(_array);
+            _array = larger;
+        }
+
         Span<byte> span = _array.AsSpan(Length, bytes);
         Length += bytes;
         return span;

@@ -127,4 +127,25 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             await other.DisposeAsync();
         }
     }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task EveryShardIsReported()
+    {
+        const int Shards = 256;
+        var sharded = new TestNode(
+            new Dictionary<string, string?> { ["RaftQueue:Shards"] = $"{Shards}", ["RaftQueue:MemoryBudgetMiB"] = "1024" }
+        );
+        try
+        {
+            await sharded.InitializeAsync();
+            string page = (await sharded.Http.GetContainingAsync("/metrics", "raftqueue_shard_leader{")).Text;
+            Assert.Equal(Shards, page.Split("\nraftqueue_shard_leader{shard=").Length - 1);
+            Assert.DoesNotContain("otel_metric_overflow", page, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await sharded.DisposeAsync();
+        }
+    }
 }

@@ -238,6 +238,8 @@ public sealed partial class JobModel
         );
         if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null)
             ReleaseKey(job);
+        if (job.Attempts.Count == JobLimits.RetainedAttempts)
+            job.Attempts.RemoveAt(0);
         job.Attempts.Add(
             new ModelAttempt
             {

@@ -397,6 +397,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         EndLease(job, by);
         job.EndedBy = by;
         job.Version++;
+        if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
+            job.Attempts.RemoveAll(earlier => earlier.Outcome == AttemptOutcome.Rescheduled);
         ModelAttempt attempt = job.Attempts[^1];
         attempt.EndedAt = Now;
         attempt.Outcome = outcome;

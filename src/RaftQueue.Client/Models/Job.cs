@@ -104,7 +104,9 @@ public sealed record Job
 
     public bool CancelRequested { get; init; }
 
-    /// <summary>The most recent attempts, at most ten.</summary>
+    /// <summary>
+    /// The most recent attempts, at most ten. Of the successful runs of a rescheduled job, only the last is listed.
+    /// </summary>
     public IReadOnlyList<Attempt> Attempts
     {
         get;

@@ -291,7 +291,7 @@ internal sealed class Enqueues(
     {
         long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         int district = _state.DistrictOf(runAt);
-        long slot = _jobs.Allocate(district);
+        long slot = _jobs.Allocate(district, isPacked: runAt > _entry.Now);
         var job = new JobRecord
         {
             Sequence = ++_state.Root.LastSequence,

@@ -194,6 +194,7 @@ internal sealed class LeaseVerbs(
 
         _jobs.Run.SetProgress(default);
         states.Leave(queue, slot, ref job);
+        job.Time = 0L; // The end of the lease is no longer needed, and a zero takes no space in a packed record.
         lifecycle.SaveRun(ref job, district);
         states.Groups.LeaveGroup(queue, slot, ref job);
         states.ArmExpiry(slot, ref job, expireAfterMs);

@@ -59,7 +59,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
     /// <summary>
     /// Records the outcome of the running attempt. If cancellation was requested, any outcome but success is recorded as
-    /// cancelled. The job is still counted as leased afterwards.
+    /// cancelled. A successful run replaces the previous rescheduled one in the history. The job is still counted as leased
+    /// afterwards.
     /// </summary>
     public void EndAttempt(QueueState queue, ref JobRecord job, LeaseEnd end, AttemptOutcome outcome, ReadOnlySpan<byte> error)
     {
@@ -68,6 +69,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.LastEnd = end;
         job.Version++;
         EndLease(job);
+        if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
+            _jobs.Run.RemoveRescheduled();
         _jobs.Run.End(outcome, error, _entry.Now);
         if (outcome != AttemptOutcome.Released)
             _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
@@ -123,7 +126,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep
         // an otherwise empty page allocated.
         if (state == JobState.Dead)
-            _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), _state.IsLarge);
+            _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), isPacked: false);
         job.State = state;
         job.Reason = reason;
         _jobs.PushBack(ref state == JobState.Dead ? ref queue.Record.Dead : ref queue.Record.Finished, slot, ref job);
@@ -300,7 +303,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.SetPayload(ref job, PayloadKind.None, default);
         _jobs.FreeBlob(job.Run);
         job.Run = default;
-        _jobs.Move(slot, ref job, 0, _state.IsLarge);
+        _jobs.Move(slot, ref job, district: 0, isPacked: false);
         _jobs.Save(slot, job);
     }
 

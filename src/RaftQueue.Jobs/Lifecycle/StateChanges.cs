@@ -129,7 +129,8 @@ internal sealed class StateChanges : JobStorePart
         }
 
         job.State = JobState.Scheduled;
-        _jobs.Move(slot, ref job, _state.DistrictOf(job.RunAt), _state.IsLarge);
+        // A job that is already due is about to become ready, so packing its record would only cause another move.
+        _jobs.Move(slot, ref job, _state.DistrictOf(job.RunAt), isPacked: job.RunAt > _entry.Now);
         if (retry)
             job.Set(JobFlags.Retrying);
         (retry ? queue.Retries : queue.Scheduled).Insert(_timers, job.RunAt, job.Sequence, slot, _state.IsLarge);

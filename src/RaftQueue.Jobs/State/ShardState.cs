@@ -23,7 +23,8 @@ internal sealed class ShardState
             pages,
             PageNumber.Root,
             RootPage.JobsHeader,
-            new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader)
+            new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader),
+            () => IsLarge
         );
         Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
         Idempotency = new IdempotencyKeys(

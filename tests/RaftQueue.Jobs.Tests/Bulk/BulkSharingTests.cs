@@ -107,7 +107,7 @@ public sealed class BulkSharingTests : IDisposable
     [Fact]
     public void DeletingAQueueFreesPagesFromTheFirstEntryOn()
     {
-        _shard.EnqueueMany("q", 5_000, new PlainJob { DelayMs = 1_000 });
+        _shard.EnqueueMany("q", 5_000, new PlainJob { Payload = new string('1', 100), DelayMs = 1_000 });
         long pages = _shard.Replica.Pages.AllocatedPages;
         _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 0, pages);

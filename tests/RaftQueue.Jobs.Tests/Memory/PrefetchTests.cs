@@ -47,7 +47,7 @@ public sealed class PrefetchTests : IDisposable
     {
         EvictAllPages();
         Assert.Equal(Many, _shard.Lease("q", Many, leaseMs: 60_000, pullAheadMs: 60L * 24 * Hour).Count);
-        AssertPrefetched(minPages: 2 * Many * 8 / 10);
+        AssertPrefetched(minPages: 2 * Many * 7 / 10);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class PrefetchTests : IDisposable
     {
         EvictAllPages();
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        AssertPrefetched(minPages: 100);
+        AssertPrefetched(minPages: Jobs / 100);
         while (_shard.Store.JobCount == Jobs)
             _shard.Advance(0);
         EvictAllPages();
@@ -143,7 +143,7 @@ public sealed class PrefetchTests : IDisposable
         EvictAllPages();
         _shard.Advance(new ReplicatedSettings().DefaultKeepMs + 1);
         Assert.Equal(0, Count(JobState.Succeeded));
-        AssertPrefetched(minPages: 400);
+        AssertPrefetched(minPages: 300);
     }
 
     [Fact]

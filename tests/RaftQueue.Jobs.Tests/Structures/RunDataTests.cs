@@ -85,7 +85,7 @@ public sealed class RunDataTests
         });
 
     [Fact]
-    public void TenRunsByOneWorkerAreSmall()
+    public void TenAttemptsByOneWorkerAreSmall()
     {
         using PageStore pages = TestPages.Create();
         BlobStore blobs = Open(pages);
@@ -95,7 +95,7 @@ public sealed class RunDataTests
         {
             run.Load(blob);
             run.Begin(1, "worker-of-some-length"u8, Begin + (i * 86_400_000L), leaseKey: 0);
-            run.End(AttemptOutcome.Rescheduled, default, Begin + (i * 86_400_000L) + 30_000);
+            run.End(AttemptOutcome.Failed, default, Begin + (i * 86_400_000L) + 30_000);
             blob = run.Save(blob);
         }
 

@@ -6,6 +6,14 @@ using RaftQueue.Benchmarks;
 // Measures the state of one shard on a real disk, without log and network:
 //   dotnet run -c Release --project tests/benchmarks/micro -- state DIR JOBS BUDGET_MIB
 //   dotnet run -c Release --project tests/benchmarks/micro -- freeze DIR PAGES BUDGET_MIB
+// Measures the bytes of pages per scheduled and per rescheduled job, in memory:
+//   dotnet run -c Release --project tests/benchmarks/micro -- size [JOBS]
+if (args is ["size"] or ["size", _])
+{
+    SizeBenchmark.Run(args is [_, var jobs] ? long.Parse(jobs, CultureInfo.InvariantCulture) : 100_000);
+    return 0;
+}
+
 if (args is ["client", var servers])
 {
     await ClientBenchmark.CompareBatchingAsync([.. servers.Split(',').Select(server => new Uri(server))]).ConfigureAwait(false);
@@ -14,7 +22,7 @@ if (args is ["client", var servers])
 
 if (args is not [var what, var directory, var count, var budget])
 {
-    Console.Error.WriteLine("usage: client SERVERS, or state|freeze DIRECTORY COUNT BUDGET_MIB");
+    Console.Error.WriteLine("usage: client SERVERS, size [JOBS], or state|freeze DIRECTORY COUNT BUDGET_MIB");
     return 2;
 }
 

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
@@ -19,23 +17,20 @@ namespace RaftQueue.Benchmarks;
 internal sealed class StateBenchmark : IDisposable
 {
     private const int Batch = 1000;
-    private const long MonthMs = 30L * 86_400_000;
     private const long CheckpointBytes = 64L << 20;
-    private const long StartMs = 1_800_000_000_000;
 
     private readonly IDisk _disk = SystemDisk.Create();
     private readonly string _path;
     private readonly PageStoreOptions _options;
     private readonly SplitMix64 _random = new(7);
-    private readonly PooledBuffer _body = new(1 << 20);
-    private readonly ApplyOutput _output = new() { Local = new Incarnation(1) };
+    private readonly PooledBuffer _view = new();
+    private readonly JobWorkload _workload = new();
     private CheckpointFile _file;
     private PageStore _pages;
     private JobStore _jobs;
     private readonly BlockingCollection<PageStore> _evictionRequests = []; // one item per batch of pages to evict
     private readonly Thread _evicting;
     private Thread? _writing;
-    private long _index;
     private (double WallMs, double CpuMs) _longestFreeze;
     private (double WallMs, double CpuMs) _longestEntry;
     private (double WallMs, double CpuMs) _longestSettle;
@@ -82,8 +77,8 @@ internal sealed class StateBenchmark : IDisposable
         _jobs.Dispose();
         _pages.Dispose();
         _file.Dispose();
-        _body.Dispose();
-        _output.Dispose();
+        _view.Dispose();
+        _workload.Dispose();
     }
 
     private void Evict()
@@ -99,7 +94,7 @@ internal sealed class StateBenchmark : IDisposable
         for (long done = 0; done < jobs; done += Batch)
         {
             _isWarmUp = _checkpoints < 2;
-            bytes += Apply(CommandType.Enqueue, WriteBatch);
+            bytes += Apply(_workload.Enqueue(Batch, isScheduled: true));
             if (bytes < CheckpointBytes || _writing is { IsAlive: true })
                 continue;
             bytes = 0;
@@ -147,12 +142,12 @@ internal sealed class StateBenchmark : IDisposable
         int found = 0;
         for (int i = 0; i < reads; i++)
         {
-            // Convert a random record number to its slot in the job table. A page holds 42 job records, but slots are numbered as
-            // if it held 64.
+            // Convert a random record number to its slot in the job table. A page holds 502 slots, but they are numbered as if
+            // it held 512.
             long record = _random.NextBelow(jobs);
-            long slot = ((record / 42) << 6 | (record % 42)) + 1;
-            _body.Clear();
-            if (_jobs.TryWriteJob(new JobId((ulong)record + 1, new ShardId(0), slot), true, new MessagePackWriter(_body)))
+            long slot = ((record / 502) << 9 | (record % 502)) + 1;
+            _view.Clear();
+            if (_jobs.TryWriteJob(new JobId((ulong)record + 1, new ShardId(0), slot), true, new MessagePackWriter(_view)))
                 found++;
         }
 
@@ -170,7 +165,6 @@ internal sealed class StateBenchmark : IDisposable
     private void Churn(int rounds)
     {
         const int Jobs = 100;
-        var leases = new List<LeaseReference>();
         for (int pass = 0; pass < 3; pass++)
         {
             long cold = _pages.Counters.ColdReads;
@@ -180,10 +174,9 @@ internal sealed class StateBenchmark : IDisposable
             for (int round = 0; round < rounds; round++)
             {
                 double lease = ThreadTime.Ms;
-                Apply(CommandType.Lease, writer => WriteLease(writer, Jobs));
+                Apply(_workload.Lease(Jobs));
                 leasing += ThreadTime.Ms - lease;
-                ReadLeases(leases);
-                Apply(CommandType.Reschedule, writer => WriteReschedules(writer, leases));
+                Apply(_workload.Reschedule());
             }
 
             double thousands = rounds * Jobs / 1000.0;
@@ -197,68 +190,9 @@ internal sealed class StateBenchmark : IDisposable
         }
     }
 
-    private static void WriteLease(MessagePackWriter writer, int jobs)
+    private int Apply(byte[] entry)
     {
-        LeaseCommand.WriteStart(writer, default, 1);
-        writer.WriteString("scheduled"u8);
-        LeaseCommand.WriteEnd(writer, jobs, 60_000, "w"u8, MonthMs, 8 << 20);
-    }
-
-    private void ReadLeases(List<LeaseReference> leases)
-    {
-        leases.Clear();
-        CommandResult granted = _output.Results[0];
-        Invariant.That(
-            CommandResultReader.TryRead(_output.Encoded(granted), out CommandResultReader result)
-                && result.Body.TryReadArrayHeader(out int count)
-                && count > 0,
-            "jobs are leased"
-        );
-        while (GrantView.TryRead(ref result.Body, out GrantView grant))
-            leases.Add(new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence));
-    }
-
-    private void WriteReschedules(MessagePackWriter writer, List<LeaseReference> leases)
-    {
-        TokenCommand.WriteStart(writer, default, leases.Count);
-        foreach (LeaseReference lease in leases)
-            new RescheduleItem { Lease = lease, DelayMs = 3_600_000 + _random.NextBelow(MonthMs) }.Write(writer);
-    }
-
-    private void WriteBatch(MessagePackWriter writer)
-    {
-        Span<byte> payload = stackalloc byte[100];
-        payload.Fill((byte)'1');
-        EnqueueCommand.WriteStart(writer, default, "scheduled"u8, single: false, Batch);
-        for (int i = 0; i < Batch; i++)
-            new JobSpec
-            {
-                PayloadKind = PayloadKind.Json,
-                Payload = payload,
-                DelayMs = 3_600_000 + _random.NextBelow(MonthMs),
-            }.Write(writer);
-    }
-
-    private int Apply(CommandType type, Action<MessagePackWriter> write)
-    {
-        _body.Clear();
-        write(new MessagePackWriter(_body));
-        byte[] entry = new byte[EntryHeader.Size + CommandFrame.HeaderSize + _body.Length];
-        var frame = new CommandFrame((ushort)type, _output.Local, (ulong)++_index, _body.WrittenSpan);
-        int length = frame.Write(entry.AsSpan(EntryHeader.Size));
-        var header = new EntryHeader(
-            EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
-            new ShardId(0),
-            1,
-            new Term(1),
-            new LogIndex(_index),
-            StartMs,
-            length
-        );
-        header.Seal(entry);
-        _output.Clear();
-        Longest(ref _longestEntry, () => _jobs.Apply(header, entry, _output));
+        Longest(ref _longestEntry, () => _workload.Apply(_jobs, entry));
         Longest(ref _longestSettle, () => _pages.CleanUpStep());
         if (_pages.NeedsMaintenance && _maintenance.IsCompleted)
             _maintenance = Task.Run(() => _pages.MaintainFile());

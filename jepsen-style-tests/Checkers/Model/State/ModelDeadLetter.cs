@@ -26,7 +26,7 @@ public sealed record ModelDeadLetter(
             ViewText.Reference(job.Sequence, job.Queue.Name)!,
             job.Reason,
             [.. job.DiedIn, HashOf(job.Queue.Name)],
-            [.. job.Attempts.TakeLast(JobLimits.RetainedAttempts)],
+            [.. job.Attempts],
             job.Copy()
         );
     }

@@ -318,9 +318,7 @@ public sealed class ModelJob
             CancelRequested = CancelRequested,
             Attempts = string.Join(
                 ";",
-                Attempts
-                    .TakeLast(10)
-                    .Select(a => ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))
+                Attempts.Select(a => ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))
             ),
             Lease = State == JobState.Leased ? $"{Worker}/{Fence}/{LeaseEnd}" : null,
             Schedule = Schedule,
@@ -386,7 +384,7 @@ public sealed class ModelJob
 
     private string? Error() =>
         Attempts
-            .TakeLast(10)
+            .AsEnumerable()
             .Reverse()
             .TakeWhile(a => a.Outcome is not (AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled))
             .Select(a => a.Error)

@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.State;
 /// <summary>
 /// The page layout (little endian) of the fixed-size part of a job. Callers load a copy, modify it and save it. At most one copy
 /// of a job may be in use. Do not keep a copy while adding other jobs to a linked list or removing them, because that can change
-/// this job's stored links.
+/// this job's stored links. A scheduled job is stored without the fields that are zero (see <see cref="PackedRecord"/>).
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct JobRecord

@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// Stores the job records, the blobs that they reference and the linked lists that run through them. A slot maps to the record's
-/// current location, so a job keeps its slot and id when its record moves to another page (see <see cref="Move"/>).
+/// current location, so a job keeps its slot and id when its record moves to another page or changes its length.
 /// </summary>
 internal sealed class JobTable : IDisposable
 {
@@ -18,6 +18,7 @@ internal sealed class JobTable : IDisposable
     private static readonly byte[] EmptyRecord = new byte[JobRecord.RecordSize];
 
     private readonly JobLocations _locations;
+    private readonly Func<bool> _isLarge; // Whether the state is so large that changes of locations are buffered.
     private readonly ScratchBuffer _rare = new();
     private readonly ScratchBuffer _limits = new();
     private readonly ScratchBuffer _filteredRare = new();
@@ -25,11 +26,12 @@ internal sealed class JobTable : IDisposable
     private readonly PooledBuffer _rareOut = new();
     private long _recordAccesses;
 
-    public JobTable(PageStore pages, PageNumber root, int locationsHeader, BlobStore blobs)
+    public JobTable(PageStore pages, PageNumber root, int locationsHeader, BlobStore blobs, Func<bool> isLarge)
     {
         Invariant.That(BitConverter.IsLittleEndian, "the platform is little endian, like the records in pages");
         Invariant.That(Unsafe.SizeOf<JobRecord>() == JobRecord.RecordSize, "JobRecord has its declared size");
         _locations = new JobLocations(pages, root, locationsHeader);
+        _isLarge = isLarge;
         Blobs = blobs;
         Run = new RunData(blobs);
         _filteredRun = new RunData(blobs);
@@ -62,9 +64,10 @@ internal sealed class JobTable : IDisposable
 
     /// <summary>
     /// Allocates a slot with an empty job record. <c>district</c> selects the group of pages in which the record is stored (see
-    /// <see cref="DueTimeClustering"/>).
+    /// <see cref="DueTimeClustering"/>), and <c>isPacked</c> selects its form (see <see cref="PackedRecord"/>).
     /// </summary>
-    public long Allocate(int district) => _locations.Allocate(Blobs.Write(EmptyRecord, district));
+    public long Allocate(int district, bool isPacked) =>
+        _locations.Allocate(AllocateCell(district, isPacked ? PackedRecord.MinLength : JobRecord.RecordSize));
 
     /// <summary>
     /// Evaluates the filter conditions that need data outside the job record. It uses separate buffers, so earlier results of
@@ -94,19 +97,18 @@ internal sealed class JobTable : IDisposable
 
     /// <summary>
     /// Moves a job and its variable-length data to a district, a set of pages shared by jobs with similar due times (see
-    /// <see cref="DueTimeClustering"/>), unless it is already there. The caller must save the job. For
-    /// <paramref name="isLarge"/>, see <see cref="JobLocations.Set"/>.
+    /// <see cref="DueTimeClustering"/>), unless it is already there. <paramref name="isPacked"/> selects the form of its record
+    /// (see <see cref="PackedRecord"/>). The caller must save the job.
     /// </summary>
-    public void Move(long slot, ref JobRecord job, int district, bool isLarge)
+    public void Move(long slot, ref JobRecord job, int district, bool isPacked)
     {
         BlobRef location = LocationOf(slot);
-        if (Blobs.DistrictOf(location) == district)
+        if (Blobs.DistrictOf(location) == district && PackedRecord.IsPacked(location.Length) == isPacked)
             return;
-        _locations.Set(slot, Blobs.Write(EmptyRecord, district), isLarge);
-        Blobs.Free(location);
         job.Payload = Blobs.Move(job.Payload, district);
         job.Rare = Blobs.Move(job.Rare, district);
         job.Run = Blobs.Move(job.Run, district);
+        ReplaceCell(slot, location, district, isPacked ? PackedRecord.LengthOf(job) : JobRecord.RecordSize);
     }
 
     /// <summary>
@@ -159,7 +161,7 @@ internal sealed class JobTable : IDisposable
             return false;
         _recordAccesses++;
         using RecordHandle handle = Blobs.Pin(location, PageIntent.Read);
-        job = MemoryMarshal.Read<JobRecord>(handle.Bytes);
+        job = Read(handle.Bytes);
         return job.Sequence == sequence;
     }
 
@@ -167,14 +169,21 @@ internal sealed class JobTable : IDisposable
     {
         _recordAccesses++;
         using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Read);
-        return MemoryMarshal.Read<JobRecord>(handle.Bytes);
+        return Read(handle.Bytes);
     }
 
+    /// <summary>Stores a job. If it no longer fits in its packed record, the record moves to a larger cell in its district.</summary>
     public void Save(long slot, in JobRecord job)
     {
         _recordAccesses++;
-        using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Write);
-        MemoryMarshal.Write(handle.Bytes, in job);
+        BlobRef location = LocationOf(slot);
+        if (PackedRecord.IsPacked(location.Length) && PackedRecord.LengthOf(job) is var length && length > location.Length)
+            location = ReplaceCell(slot, location, Blobs.DistrictOf(location), length);
+        using RecordHandle handle = Blobs.Pin(location, PageIntent.Write);
+        if (PackedRecord.IsPacked(location.Length))
+            PackedRecord.Write(handle.Bytes, job);
+        else
+            MemoryMarshal.Write(handle.Bytes, in job);
     }
 
     /// <summary>Returns the job's optional fields. The spans are valid until the next call.</summary>
@@ -250,9 +259,24 @@ internal sealed class JobTable : IDisposable
         job.Next = 0L;
     }
 
+    private static JobRecord Read(ReadOnlySpan<byte> stored) =>
+        PackedRecord.IsPacked(stored.Length) ? PackedRecord.Read(stored) : MemoryMarshal.Read<JobRecord>(stored);
+
+    private BlobRef AllocateCell(int district, int length) => Blobs.Write(EmptyRecord.AsSpan(0, length), district);
+
+    /// <summary>Gives a slot an empty cell in place of its current one, and returns the new location.</summary>
+    private BlobRef ReplaceCell(long slot, BlobRef current, int district, int length)
+    {
+        BlobRef location = AllocateCell(district, length);
+        _locations.Set(slot, location, _isLarge());
+        Blobs.Free(current);
+        return location;
+    }
+
     private void SetLink(long slot, int offset, long value)
     {
         using RecordHandle handle = Blobs.Pin(LocationOf(slot), PageIntent.Write);
+        Invariant.That(!PackedRecord.IsPacked(handle.Bytes.Length), "the record of a job in a list is not packed");
         MemoryMarshal.Write(handle.Bytes[offset..], (UInt48)value);
     }
 

@@ -8,14 +8,16 @@ namespace RaftQueue.Jobs.State;
 /// attempts. An instance edits one job at a time: call <see cref="Load"/>, modify it, then call <see cref="Save"/>.
 /// </summary>
 /// <remarks>
-/// A job that is rescheduled repeatedly has the full history of ten attempts, so attempts are stored compactly as
-/// <see cref="VarInt"/>s: times are delta-encoded, and the worker is stored only if it differs from the previous attempt's.
+/// Every job that has run keeps this data, so it is stored compactly as <see cref="VarInt"/>s: times are delta-encoded, and the
+/// worker is stored only if it differs from the previous attempt's. docs/formats.md specifies the encoding.
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
-    private const int HeaderBytes = 1 + (5 * VarInt.MaxBytes);
+    private const int HeaderBytes = 1 + (4 * VarInt.MaxBytes);
 
-    // Set in the byte that holds the attempt count if the lease has an idempotency key.
+    // The first byte holds the attempt count and two flags: whether StartedAt is set, and whether LeaseKey is.
+    private const byte CountMask = 0x0f;
+    private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
     private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
     private const ulong SameWorker = 0;
@@ -27,9 +29,10 @@ internal sealed class RunData(BlobStore blobs)
     private int _used;
     private ByteRange _progress;
     private ByteRange _result;
+    private bool _hasStarted;
 
     /// <summary>The start of the last attempt in Unix milliseconds, or 0 if there was none.</summary>
-    public long StartedAt { get; private set; }
+    public long StartedAt => _hasStarted ? _attempts[AttemptCount - 1].StartedAt : 0;
 
     /// <summary>The finish time in Unix milliseconds, or 0 if the job has not finished.</summary>
     public long FinishedAt { get; set; }
@@ -76,7 +79,7 @@ internal sealed class RunData(BlobStore blobs)
     public void Load(BlobRef blob)
     {
         _used = 0;
-        StartedAt = 0;
+        _hasStarted = false;
         FinishedAt = 0;
         LeaseKey = 0;
         AttemptCount = 0;
@@ -119,7 +122,7 @@ internal sealed class RunData(BlobStore blobs)
             StartedAt = now,
             Worker = Store(worker),
         };
-        StartedAt = now;
+        _hasStarted = true;
         FinishedAt = 0;
         LeaseKey = leaseKey;
         _progress = default;
@@ -135,6 +138,19 @@ internal sealed class RunData(BlobStore blobs)
         attempt.EndedAt = now;
         attempt.Error = stored;
         LeaseKey = 0;
+    }
+
+    /// <summary>Removes the attempts that ended with a reschedule from the history. The last attempt must be running.</summary>
+    public void RemoveRescheduled()
+    {
+        int kept = 0;
+        for (int i = 0; i < AttemptCount; i++)
+        {
+            if (_attempts[i].Outcome != AttemptOutcome.Rescheduled)
+                _attempts[kept++] = _attempts[i];
+        }
+
+        AttemptCount = kept;
     }
 
     /// <summary>Marks the last attempt as running again, because its expired lease has been restored.</summary>
@@ -155,7 +171,7 @@ internal sealed class RunData(BlobStore blobs)
     /// </summary>
     public void Restart()
     {
-        StartedAt = 0;
+        _hasStarted = false;
         FinishedAt = 0;
         _progress = default;
         _result = default;
@@ -180,12 +196,12 @@ internal sealed class RunData(BlobStore blobs)
     private void Decode()
     {
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
-        AttemptCount = bytes[0] & ~HasLeaseKey;
+        AttemptCount = bytes[0] & CountMask;
+        _hasStarted = (bytes[0] & HasStarted) != 0;
         int offset = 1;
         if ((bytes[0] & HasLeaseKey) != 0)
             LeaseKey = (long)VarInt.Read(bytes, ref offset);
-        StartedAt = (long)VarInt.Read(bytes, ref offset);
-        FinishedAt = DecodeEnd(StartedAt, VarInt.Read(bytes, ref offset));
+        ulong finished = VarInt.Read(bytes, ref offset);
         int progress = (int)VarInt.Read(bytes, ref offset);
         int result = (int)VarInt.Read(bytes, ref offset);
         long previous = 0;
@@ -205,6 +221,7 @@ internal sealed class RunData(BlobStore blobs)
             attempt.Error = Next(ref offset, error);
         }
 
+        FinishedAt = DecodeEnd(StartedAt, finished);
         _progress = Next(ref offset, progress);
         _result = Next(ref offset, result);
         Invariant.That(offset == _used, "a job's run data decodes to the end of its blob");
@@ -216,11 +233,10 @@ internal sealed class RunData(BlobStore blobs)
         for (int i = 0; i < AttemptCount; i++)
             size += AttemptBytes + _attempts[i].Worker.Length + _attempts[i].Error.Length;
         Span<byte> bytes = _encoded.Take(size);
-        bytes[0] = (byte)(AttemptCount | (LeaseKey == 0 ? 0 : HasLeaseKey));
+        bytes[0] = (byte)(AttemptCount | (_hasStarted ? HasStarted : 0) | (LeaseKey == 0 ? 0 : HasLeaseKey));
         int offset = 1;
         if (LeaseKey != 0)
             VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
-        VarInt.Write(bytes, ref offset, (ulong)StartedAt);
         VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
         VarInt.Write(bytes, ref offset, (ulong)_progress.Length);
         VarInt.Write(bytes, ref offset, (ulong)_result.Length);

@@ -172,7 +172,7 @@ internal sealed class JobTable : IDisposable
         return Read(handle.Bytes);
     }
 
-    /// <summary>Stores a job. If it no longer fits in its packed record, the record moves to a larger cell in its district.</summary>
+    /// <summary>Stores a job. A packed record that is now too short moves to a larger cell in its district.</summary>
     public void Save(long slot, in JobRecord job)
     {
         _recordAccesses++;

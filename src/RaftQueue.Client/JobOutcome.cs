@@ -6,7 +6,7 @@ public abstract record JobOutcome
     private JobOutcome() { }
 
     /// <summary>Returns an outcome that completes the job successfully, with an optional result.</summary>
-    public static JobOutcome Done(JsonText? result = null) => new Success(result);
+    public static JobOutcome Done(JsonText? result = null) => result is null ? Success.WithoutResult : new Success(result);
 
     /// <summary>
     /// Returns an outcome that fails this attempt. If attempts remain, the job is retried after <paramref name="delay"/>, or
@@ -37,7 +37,10 @@ public abstract record JobOutcome
     /// <summary>The jobs to enqueue atomically with this outcome, if any.</summary>
     internal IReadOnlyList<NewJob>? FollowUps { get; init; }
 
-    internal sealed record Success(JsonText? Result) : JobOutcome;
+    internal sealed record Success(JsonText? Result) : JobOutcome
+    {
+        public static Success WithoutResult { get; } = new(Result: null);
+    }
 
     internal sealed record Failure(string Error, TimeSpan? Delay, bool Final) : JobOutcome
     {

@@ -1,9 +1,11 @@
+using System.Collections.Immutable;
+
 namespace RaftQueue.Client;
 
 /// <summary>A leased job that a handler is processing.</summary>
 public sealed class JobRun
 {
-    private readonly List<FollowUp> _followUps = [];
+    private ImmutableList<FollowUp> _followUps = [];
     private int _state;
     private volatile string? _progress;
 
@@ -43,14 +45,7 @@ public sealed class JobRun
         set => _progress = value?.Text;
     }
 
-    internal int FollowUpCount
-    {
-        get
-        {
-            lock (_followUps)
-                return _followUps.Count;
-        }
-    }
+    internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
 
     /// <summary>
     /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically
@@ -73,37 +68,30 @@ public sealed class JobRun
     internal IReadOnlyList<FollowUp> FollowUpsFor(JobOutcome outcome)
     {
         bool isDead = IsPermanentFailure(outcome);
-        if (!isDead && !outcome.IsSuccess)
-            return [];
-        lock (_followUps)
-            return _followUps.Count == 0 ? [] : _followUps.FindAll(followUp => followUp.IfDead == isDead);
+        return FollowUpCount > 0 && (isDead || outcome.IsSuccess) ? Find(isDead) : [];
+
+        ImmutableList<FollowUp> Find(bool ifDead) => Volatile.Read(ref _followUps).FindAll(followUp => followUp.IfDead == ifDead);
     }
 
     /// <summary>
     /// Discards the follow-up jobs that the handler requested, except for the first <paramref name="count"/>. If
     /// <paramref name="keepIfDead"/> is true, the jobs that were requested with <see cref="ThenIfDead"/> are also kept.
     /// </summary>
-    internal void DiscardFollowUps(int count, bool keepIfDead)
-    {
-        lock (_followUps)
-        {
-            for (int i = _followUps.Count - 1; i >= count; i--)
-            {
-                if (!(keepIfDead && _followUps[i].IfDead))
-                    _followUps.RemoveAt(i);
-            }
-        }
-    }
+    internal void DiscardFollowUps(int count, bool keepIfDead) =>
+        ImmutableInterlocked.Update(ref _followUps, all =>
+            [.. all.Where((followUp, i) => i < count || (keepIfDead && followUp.IfDead))]
+        );
 
     internal void LoseLease() => Interlocked.Or(ref _state, 1);
 
     internal void RequestCancel() => Interlocked.Or(ref _state, 2);
 
-    private void Add(string queue, NewJob job, bool ifDead)
-    {
-        lock (_followUps)
-            _followUps.Add(new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()));
-    }
+    private void Add(string queue, NewJob job, bool ifDead) =>
+        ImmutableInterlocked.Update(
+            ref _followUps,
+            static (all, followUp) => all.Add(followUp),
+            new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture())
+        );
 
     /// <summary>
     /// A job that the handler requested with <see cref="Then"/> or <see cref="ThenIfDead"/>. <c>Context</c> is captured at that

@@ -18,16 +18,20 @@ public readonly record struct JsonText
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    private readonly string? _text;
+    // A string, a Utf8Text, or null for the default value.
+    private readonly object? _text;
 
     /// <summary>Wraps text that is already known to be exactly one JSON value.</summary>
     internal JsonText(string text) => _text = text;
 
+    /// <summary>Copies UTF-8 text that is already known to be exactly one JSON value.</summary>
+    internal JsonText(ReadOnlySpan<byte> utf8) => _text = new Utf8Text(utf8.ToArray());
+
     /// <summary>Gets the JSON text.</summary>
-    public string Text => _text ?? "null";
+    public string Text => _text?.ToString() ?? "null";
 
     /// <summary>Gets whether the value is JSON <c>null</c>.</summary>
-    public bool IsNull => Text == "null";
+    public bool IsNull => _text is Utf8Text utf8 ? "null"u8.SequenceEqual(utf8.Bytes) : Text == "null";
 
     /// <summary>Creates a JSON string that contains the given text.</summary>
     /// <exception cref="ArgumentException">The text contains an unpaired surrogate.</exception>
@@ -134,18 +138,38 @@ public readonly record struct JsonText
     /// <summary>Deserializes the value using reflection.</summary>
     /// <exception cref="JsonException">The JSON is not compatible with the type.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public T? To<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Text, options ?? DefaultOptions);
+    public T? To<T>(JsonSerializerOptions? options = null) =>
+        _text is Utf8Text utf8
+            ? JsonSerializer.Deserialize<T>(utf8.Bytes, options ?? DefaultOptions)
+            : JsonSerializer.Deserialize<T>(Text, options ?? DefaultOptions);
 
     /// <summary>Deserializes the value using source-generated metadata.</summary>
-    public T? To<T>(JsonTypeInfo<T> jsonTypeInfo) => JsonSerializer.Deserialize(Text, jsonTypeInfo);
+    public T? To<T>(JsonTypeInfo<T> jsonTypeInfo) =>
+        _text is Utf8Text utf8
+            ? JsonSerializer.Deserialize(utf8.Bytes, jsonTypeInfo)
+            : JsonSerializer.Deserialize(Text, jsonTypeInfo);
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     internal object? To(Type type, JsonSerializerOptions? options) =>
-        JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
+        _text is Utf8Text utf8
+            ? JsonSerializer.Deserialize(utf8.Bytes, type, options ?? DefaultOptions)
+            : JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
 
     public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
 
     public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Text);
 
     public override string ToString() => Text;
+
+    /// <summary>
+    /// Text as it was received. The deserializer reads UTF-8, so a payload is converted to a string only if the text is requested.
+    /// </summary>
+    private sealed class Utf8Text(byte[] bytes)
+    {
+        private string? _decoded;
+
+        public ReadOnlySpan<byte> Bytes => bytes;
+
+        public override string ToString() => _decoded ??= Encoding.UTF8.GetString(bytes);
+    }
 }

@@ -151,7 +151,18 @@ public sealed partial class RaftQueueClient
             );
     }
 
-    private async Task<EnqueuedJob> SendAsync(
+    private Task<EnqueuedJob> SendAsync(
+        string queue,
+        NewJob job,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    ) =>
+        Telemetry.RecordsSends
+            ? SendAndRecordAsync(queue, job, idempotencyKey, wait, cancellationToken)
+            : SubmitAsync(queue, job, idempotencyKey, wait, cancellationToken);
+
+    private async Task<EnqueuedJob> SendAndRecordAsync(
         string queue,
         NewJob job,
         string? idempotencyKey,
@@ -160,17 +171,27 @@ public sealed partial class RaftQueueClient
     )
     {
         using Activity? span = Telemetry.StartSend(queue);
+        EnqueuedJob enqueued = await SubmitAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
+        span?.SetTag("messaging.message.id", enqueued.Id);
+        Telemetry.CountSent(queue, 1);
+        return enqueued;
+    }
+
+    private Task<EnqueuedJob> SubmitAsync(
+        string queue,
+        NewJob job,
+        string? idempotencyKey,
+        TimeSpan? wait,
+        CancellationToken cancellationToken
+    )
+    {
         job = AddMetadata(job, idempotencyKey);
 
         // A ref (the "#name" by which jobs in one request depend on each other) is scoped to its request. In a shared request it
         // could link the jobs of unrelated callers, so such jobs are not batched.
-        EnqueuedJob enqueued =
-            idempotencyKey is null && wait is null && !job.UsesRefs
-                ? await GetBatcher(queue).SendAsync(job, cancellationToken).ConfigureAwait(false)
-                : await EnqueueOneAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
-        span?.SetTag("messaging.message.id", enqueued.Id);
-        Telemetry.CountSent(queue, 1);
-        return enqueued;
+        return idempotencyKey is null && wait is null && !job.UsesRefs
+            ? GetBatcher(queue).SendAsync(job, cancellationToken)
+            : EnqueueOneAsync(queue, job, idempotencyKey, wait, cancellationToken);
     }
 
     /// <summary>
@@ -189,8 +210,13 @@ public sealed partial class RaftQueueClient
         _enqueues.GetOrAdd(
             queue,
             static (name, client) =>
-                new(MaxJobs, MaxBytes, client._options.MaxBatchWait, Length, (jobs, isSplit) =>
-                    client.SendSharedRequestAsync(name, jobs, isSplit)
+                new(
+                    MaxJobs,
+                    MaxBytes,
+                    client._options.MaxBatchWait,
+                    Length,
+                    (jobs, isSplit) => client.SendSharedRequestAsync(name, jobs, isSplit),
+                    job => job.Unique is not null
                 ),
             this
         );
@@ -208,18 +234,17 @@ public sealed partial class RaftQueueClient
 
     private static int Length(NewJob job) => 100 + (job.Payload?.Text.Length ?? job.PayloadBytes?.Length * 4 / 3 ?? 0);
 
-    private Task<EnqueuedJob> EnqueueOneAsync(
+    private async Task<EnqueuedJob> EnqueueOneAsync(
         string queue,
         NewJob job,
         string? idempotencyKey,
         TimeSpan? wait,
         CancellationToken cancellationToken
     ) =>
-        _api.SendAsync(
-            EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait),
-            ClientJson.Default.EnqueuedJob,
-            cancellationToken
-        );
+        (
+            await _api.SendAsync(EnqueueRequest(queue, job, ClientJson.Relaxed.NewJob, idempotencyKey, wait), cancellationToken)
+                .ConfigureAwait(false)
+        ).Consume(ClientJson.Default.EnqueuedJob);
 
     private async Task<IReadOnlyList<EnqueuedJob>> EnqueueAllAsync(
         string queue,
@@ -288,7 +313,7 @@ public sealed partial class RaftQueueClient
     {
         string path = $"v1/queues/{Uri.EscapeDataString(queue)}/jobs?waitMs=0";
         await _api.SendAsync(
-                new ApiRequest(HttpMethod.Post, path) { Body = batch, IdempotencyKey = idempotencyKey ?? NewKey() },
+                new ApiRequest(HttpMethod.Post, path) { Body = new(batch), IdempotencyKey = idempotencyKey ?? NewKey() },
                 cancellationToken
             )
             .ConfigureAwait(false);

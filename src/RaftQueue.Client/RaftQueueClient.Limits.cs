@@ -33,7 +33,7 @@ public sealed partial class RaftQueueClient
             ClientJson.Default.LimitRequest
         );
         return _api.SendAsync(
-            new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = body },
+            new ApiRequest(HttpMethod.Put, LimitPath(name)) { Body = new(body) },
             ClientJson.Default.LimitInfo,
             cancellationToken
         );

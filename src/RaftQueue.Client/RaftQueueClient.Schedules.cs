@@ -11,7 +11,7 @@ public sealed partial class RaftQueueClient
     {
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(schedule, ClientJson.Relaxed.NewSchedule);
         return _api.SendAsync(
-            new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = body },
+            new ApiRequest(HttpMethod.Put, SchedulePath(name)) { Body = new(body) },
             ClientJson.Default.ScheduleInfo,
             cancellationToken
         );
@@ -61,5 +61,5 @@ public sealed partial class RaftQueueClient
     /// retries a POST that has none.
     /// </summary>
     private static ApiRequest ScheduleRequest(string name, string verb) =>
-        new(HttpMethod.Post, $"{SchedulePath(name)}/{verb}") { Body = "{}"u8.ToArray(), IdempotencyKey = NewKey() };
+        new(HttpMethod.Post, $"{SchedulePath(name)}/{verb}") { Body = new("{}"u8.ToArray()), IdempotencyKey = NewKey() };
 }

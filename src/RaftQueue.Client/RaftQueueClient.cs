@@ -101,13 +101,13 @@ public sealed partial class RaftQueueClient : IDisposable
         ApiRequest keyed = ToApiRequest(request, key) with { FailFast = request.Finish is not null };
         try
         {
-            return await SendLeaseRequestAsync(keyed, cancellationToken).ConfigureAwait(false);
+            return await SendLeaseRequestAsync(keyed, request.Finish, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftQueueException exception)
             when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
             // The server rejects an idempotency key if the queues belong to different shards, so retry without the key.
-            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), cancellationToken)
+            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), request.Finish, cancellationToken)
                 .ConfigureAwait(false);
             _leasesFromSeveralShards = true;
             return reply;
@@ -247,7 +247,7 @@ public sealed partial class RaftQueueClient : IDisposable
         CancellationToken cancellationToken
     ) =>
         _api.SendAsync(
-            new ApiRequest(method, QueuePath(queue)) { Body = settings, IdempotencyKey = NewKey() },
+            new ApiRequest(method, QueuePath(queue)) { Body = new(settings), IdempotencyKey = NewKey() },
             ClientJson.Default.QueueInfo,
             cancellationToken
         );
@@ -425,12 +425,16 @@ public sealed partial class RaftQueueClient : IDisposable
             IsWorkerRequest = true,
         };
 
-    private async Task<LeaseReply> SendLeaseRequestAsync(ApiRequest request, CancellationToken cancellationToken)
+    private async Task<LeaseReply> SendLeaseRequestAsync(
+        ApiRequest request,
+        LeaseItems? finish,
+        CancellationToken cancellationToken
+    )
     {
         ApiResponse response = await _api.SendAsync(request, cancellationToken).ConfigureAwait(false);
         try
         {
-            return response.Consume(ReplyReader.Leased);
+            return response.Consume(body => ReplyReader.Leased(body, finish?.Tokens()));
         }
         catch (RaftQueueException)
         {
@@ -485,7 +489,11 @@ public sealed partial class RaftQueueClient : IDisposable
         try
         {
             IReadOnlyList<Job> jobs = (
-                await SendLeaseRequestAsync(ToApiRequest(request with { Wait = TimeSpan.Zero }, key), timeout.Token)
+                await SendLeaseRequestAsync(
+                        ToApiRequest(request with { Wait = TimeSpan.Zero }, key),
+                        request.Finish,
+                        timeout.Token
+                    )
                     .ConfigureAwait(false)
             ).Jobs;
             if (jobs.Count > 0)
@@ -521,7 +529,7 @@ public sealed partial class RaftQueueClient : IDisposable
     private static string NewKey() => Guid.NewGuid().ToString("N");
 
     private static ApiRequest Post<T>(string path, T body, JsonTypeInfo<T> type, string? key) =>
-        new(HttpMethod.Post, path) { Body = JsonSerializer.SerializeToUtf8Bytes(body, type), IdempotencyKey = key };
+        new(HttpMethod.Post, path) { Body = RequestBody.Serialize(body, type), IdempotencyKey = key };
 
     private async Task<T?> FindAsync<T>(
         ApiRequest request,

@@ -16,8 +16,9 @@ public sealed class SharedRequestTests
         private int _count;
         private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Gate()
-            : base(new FakeServers(Respond)) { }
+        /// <param name="reject">Returns an additional rejection for a request, or null.</param>
+        public Gate(Func<FakeRequest, HttpResponseMessage?>? reject = null)
+            : base(new FakeServers(request => reject?.Invoke(request) ?? Respond(request))) { }
 
         public RaftQueueClient Client =>
             new(
@@ -76,7 +77,7 @@ public sealed class SharedRequestTests
         gate.Open();
         EnqueuedJob[] jobs = await Task.WhenAll(calls);
         Assert.Equal(Enumerable.Range(0, 500).Select(i => $"job{i}"), jobs.Select(job => job.Id));
-        Assert.Equal(500, gate.Requests.Sum(request => request.Body.Split("payload").Length - 1));
+        Assert.Equal(500, gate.Requests.Sum(CountJobs));
         Assert.Equal(2, gate.Requests.Count);
         Assert.Equal(gate.Requests.Count, gate.Requests.Select(request => request.Key).Distinct().Count());
     }
@@ -111,6 +112,66 @@ public sealed class SharedRequestTests
             if (i != 17)
                 Assert.Equal($"job{i}", (await calls[i]).Id);
         }
+    }
+
+    [Theory]
+    [InlineData(401, "unauthorized")]
+    [InlineData(403, "forbidden")]
+    [InlineData(429, "too_many_queues")]
+    public async Task ARejectionThatNoJobCausedIsNotRepeatedForEachJob(int status, string code)
+    {
+        var gate = new Gate(_ => FakeServers.Problem(status, code));
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.EnqueueAsync("q", $"job{i}"))];
+        gate.Open();
+        foreach (Task<EnqueuedJob> call in calls)
+            Assert.Equal(code, (await Assert.ThrowsAsync<RaftQueueException>(() => call)).Code);
+        Assert.Equal(2, gate.Requests.Count); // the first call, and the batch of all others
+    }
+
+    /// <summary>
+    /// The server rejects a whole batch that does not fit into a queue. The calls that would have succeeded separately must still
+    /// succeed, and finding them must not take a request for each job.
+    /// </summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(100)]
+    [InlineData(256)]
+    public async Task AnAlmostFullQueueAcceptsTheEarliestJobsInFewRequests(int capacity)
+    {
+        int free = capacity;
+        var gate = new Gate(request =>
+        {
+            int jobs = CountJobs(request);
+            if (jobs > free)
+                return FakeServers.Problem(429, "queue_full");
+            free -= jobs;
+            return null;
+        });
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 1 + 256).Select(i => client.EnqueueAsync("q", $"job{i}"))];
+        gate.Open();
+        for (int i = 0; i < capacity; i++)
+            Assert.Equal($"job{i}", (await calls[i]).Id);
+        foreach (Task<EnqueuedJob> call in calls[capacity..])
+            Assert.Equal("queue_full", (await Assert.ThrowsAsync<RaftQueueException>(() => call)).Code);
+        Assert.InRange(gate.Requests.Count, 2, 2 + (2 * 8)); // at most two requests for each halving of the batch
+    }
+
+    [Fact]
+    public async Task ADuplicateOfAUniqueJobSucceedsAlthoughTheQueueIsFull()
+    {
+        var gate = new Gate(request =>
+            request.Body.Contains("\"new\"", StringComparison.Ordinal) ? FakeServers.Problem(429, "queue_full") : null
+        );
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob>[] others = [.. Enumerable.Range(0, 10).Select(_ => client.EnqueueAsync("q", "new"))];
+        Task<EnqueuedJob> duplicate = client.EnqueueAsync("q", "duplicate", new NewJob { Unique = new("key") });
+        gate.Open();
+        Assert.Equal("duplicate", (await duplicate).Id);
+        foreach (Task<EnqueuedJob> call in others)
+            await Assert.ThrowsAsync<RaftQueueException>(() => call);
     }
 
     /// <summary>
@@ -174,6 +235,8 @@ public sealed class SharedRequestTests
         string all = string.Concat(gate.Requests.Select(request => request.Body));
         Assert.All(ids, id => Assert.Contains($"\"traceparent\":\"{id}\"", all, StringComparison.Ordinal));
     }
+
+    private static int CountJobs(FakeRequest request) => request.Body.Split("payload").Length - 1;
 
     private static async Task UntilAsync(Func<bool> condition)
     {

@@ -54,7 +54,7 @@ internal sealed class ApiClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Sends the request, retrying until it succeeds.</summary>
+    /// <summary>Sends the request, retrying until it succeeds. After that, it cannot be sent again.</summary>
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
     public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)
     {
@@ -85,6 +85,7 @@ internal sealed class ApiClient : IDisposable
             if (response.IsSuccess)
             {
                 Volatile.Write(ref _preferred, server);
+                request.Body?.Release();
                 if (notified)
                     _options.OnRecovered?.Invoke();
                 return response;

@@ -9,7 +9,7 @@ namespace RaftQueue.Client;
 /// </summary>
 internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
-    public byte[]? Body { get; init; }
+    public RequestBody? Body { get; init; }
 
     public string? IdempotencyKey { get; init; }
 
@@ -69,8 +69,11 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
         return message;
     }
 
-    private sealed class JsonContent(ApiRequest request, byte[] body) : ByteArrayContent(body)
+    private sealed class JsonContent(ApiRequest request, RequestBody body) : HttpContent
     {
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
         /// <summary>
         /// Records that the request was sent. HttpClient calls this method only after it has established a connection.
         /// </summary>
@@ -81,7 +84,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
         )
         {
             request.WasSent = true;
-            return base.SerializeToStreamAsync(stream, context, cancellationToken);
+            return body.WriteToAsync(stream, cancellationToken);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = body.Length;
+            return true;
         }
     }
 }

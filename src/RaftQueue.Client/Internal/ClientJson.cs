@@ -81,6 +81,15 @@ internal sealed record LeaseItems
     public IEnumerable<Release>? Releases { get; init; }
 
     public IEnumerable<Reschedule>? Reschedules { get; init; }
+
+    /// <summary>Returns the lease tokens of all items, in the order of their results.</summary>
+    public IEnumerable<string> Tokens() =>
+        (Acks ?? [])
+            .Select(ack => ack.Token)
+            .Concat((Nacks ?? []).Select(nack => nack.Token))
+            .Concat((Extends ?? []).Select(extend => extend.Token))
+            .Concat((Releases ?? []).Select(release => release.Token))
+            .Concat((Reschedules ?? []).Select(reschedule => reschedule.Token));
 }
 
 /// <summary>One page of a list. <c>Next</c> is the cursor of the next page, or null on the last page.</summary>

@@ -37,10 +37,6 @@ internal struct JobBuilder()
             Id = id,
             Queue = queue,
             Type = Type,
-            Source = Source,
-            Group = Group,
-            UniqueKey = UniqueKey,
-            Error = Error,
             State = State,
             Priority = Priority,
             Attempt = Attempt,
@@ -50,12 +46,22 @@ internal struct JobBuilder()
             CreatedAt = CreatedAt,
             RunAt = RunAt,
             StartedAt = StartedAt,
-            Tags = Tags,
-            Limits = Limits,
             Headers = Headers,
             Payload = Payload,
             Attempts = Attempts,
             Lease = Lease,
+            Rare =
+                (Source ?? Group ?? UniqueKey ?? Error) is null && Tags.Count + Limits.Count == 0
+                    ? RareJobMembers.None
+                    : new RareJobMembers
+                    {
+                        Source = Source,
+                        Group = Group,
+                        UniqueKey = UniqueKey,
+                        Error = Error,
+                        Tags = Tags,
+                        Limits = Limits,
+                    },
         };
     }
 }

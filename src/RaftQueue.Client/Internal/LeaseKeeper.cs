@@ -6,12 +6,13 @@ namespace RaftQueue.Client;
 /// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
 /// duration after the expiry, or if cancellation of the job is requested.
 /// </summary>
+/// <param name="receivedAt">The <see cref="Environment.TickCount64"/> at which the lease response arrived.</param>
 internal sealed class LeaseKeeper(
     RaftQueueClient client,
     JobRun run,
-    TimeSpan duration,
     CancellationTokenSource cancelHandler,
-    WorkerOptions options
+    WorkerOptions options,
+    long receivedAt
 ) : IDisposable
 {
     /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
@@ -23,10 +24,11 @@ internal sealed class LeaseKeeper(
     /// </summary>
     private const double MinCallTimeoutMs = 5000;
 
-    private readonly Lock _lock = new();
-    private long _expiresAt = Environment.TickCount64 + (long)(run.Job.Lease!.Remaining ?? duration).TotalMilliseconds;
-    private long _extendAt;
-    private ITimer? _startTimer; // Starts the lease extensions. Null once the handler has finished.
+    private static readonly TimeSpan DefaultDuration = TimeSpan.FromSeconds(30);
+
+    private readonly TimeSpan _duration = DurationOf(run, options);
+    private long _expiresAt = receivedAt + RemainingMsOf(run, options);
+    private long _extendAt = receivedAt + ExtensionDelayMs(RemainingMsOf(run, options), IntervalMsOf(run, options));
     private CancellationTokenSource? _handled;
     private Task _keepAlive = Task.CompletedTask;
     private JsonText? _reportedProgress;
@@ -36,56 +38,48 @@ internal sealed class LeaseKeeper(
     /// elsewhere.
     /// </summary>
     public bool IsAbandoned =>
-        Environment.TickCount64 >= Math.Max(_expiresAt, client.LastResponseAt) + duration.TotalMilliseconds;
+        Environment.TickCount64 >= Math.Max(_expiresAt, client.LastResponseAt) + _duration.TotalMilliseconds;
 
-    private double IntervalMs => (options.ExtendInterval ?? duration / 3).TotalMilliseconds;
+    private double IntervalMs => IntervalMsOf(run, options);
 
     private TimeSpan TimeUntilNextCheck =>
         TimeSpan.FromMilliseconds(Math.Clamp(_extendAt - Environment.TickCount64, 0, options.ProgressInterval.TotalMilliseconds));
 
-    /// <summary>
-    /// Starts keeping the lease alive. Only a timer is created at first, because most jobs finish before their lease needs an
-    /// extension.
-    /// </summary>
+    /// <summary>Returns how long after its lease response a job can run without a keeper.</summary>
+    public static TimeSpan TimeUntilFirstCheck(JobRun run, WorkerOptions options) =>
+        TimeSpan.FromMilliseconds(
+            Math.Min(
+                ExtensionDelayMs(RemainingMsOf(run, options), IntervalMsOf(run, options)),
+                options.ProgressInterval.TotalMilliseconds
+            )
+        );
+
     public void Start()
     {
-        ScheduleExtension();
-        lock (_lock)
-            _startTimer = TimeProvider.System.CreateTimer(
-                static self => ((LeaseKeeper)self!).StartKeepAlive(),
-                this,
-                TimeUntilNextCheck,
-                Timeout.InfiniteTimeSpan
-            );
+        _handled = new CancellationTokenSource();
+        _keepAlive = Task.Run(() => KeepAliveAsync(_handled.Token));
     }
 
     /// <summary>Called when the handler has finished. Completes when no extension is in flight.</summary>
     public async Task StopAsync()
     {
-        lock (_lock)
-        {
-            _startTimer!.Dispose();
-            _startTimer = null;
-        }
-
-        if (_handled is null)
-            return;
-        await _handled.CancelAsync().ConfigureAwait(false);
+        await _handled!.CancelAsync().ConfigureAwait(false);
         await _keepAlive.ConfigureAwait(false);
     }
 
     public void Dispose() => _handled?.Dispose();
 
-    private void StartKeepAlive()
-    {
-        lock (_lock)
-        {
-            if (_startTimer is null)
-                return;
-            _handled = new CancellationTokenSource();
-            _keepAlive = Task.Run(() => KeepAliveAsync(_handled.Token));
-        }
-    }
+    private static TimeSpan DurationOf(JobRun run, WorkerOptions options) =>
+        options.Lease ?? run.Job.Lease!.Remaining ?? DefaultDuration;
+
+    private static long RemainingMsOf(JobRun run, WorkerOptions options) =>
+        (long)(run.Job.Lease!.Remaining ?? DurationOf(run, options)).TotalMilliseconds;
+
+    private static double IntervalMsOf(JobRun run, WorkerOptions options) =>
+        (options.ExtendInterval ?? DurationOf(run, options) / 3).TotalMilliseconds;
+
+    private static long ExtensionDelayMs(long remainingMs, double intervalMs) =>
+        (long)Math.Clamp(remainingMs > 0 ? remainingMs / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, intervalMs));
 
     private async Task KeepAliveAsync(CancellationToken handled)
     {
@@ -145,8 +139,7 @@ internal sealed class LeaseKeeper(
     private void ScheduleExtension()
     {
         long now = Environment.TickCount64;
-        _extendAt =
-            now + (long)Math.Clamp(_expiresAt > now ? (_expiresAt - now) / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, IntervalMs));
+        _extendAt = now + ExtensionDelayMs(_expiresAt - now, IntervalMs);
     }
 
     /// <summary>
@@ -163,10 +156,10 @@ internal sealed class LeaseKeeper(
         try
         {
             LeaseResult result = await client
-                .ExtendAsync(new Extend(run.Token, duration, _reportedProgress), timeout.Token)
+                .ExtendAsync(new Extend(run.Token, _duration, _reportedProgress), timeout.Token)
                 .ConfigureAwait(false);
             if (result.Status == LeaseStatus.Ok)
-                _expiresAt = sent + (long)(result.Remaining ?? duration).TotalMilliseconds;
+                _expiresAt = sent + (long)(result.Remaining ?? _duration).TotalMilliseconds;
             if (result.Status == LeaseStatus.LeaseLost)
                 return false;
             if (result.Status == LeaseStatus.Invalid)

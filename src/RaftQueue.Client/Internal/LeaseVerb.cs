@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace RaftQueue.Client;
 
 /// <summary>Sends one kind of lease operation, such as ack or extend, as a list of items with one result each.</summary>
@@ -51,11 +49,14 @@ internal sealed class LeaseVerb<TItem>(
             delay = delay * 2 < options.RetryMax ? delay * 2 : options.RetryMax
         )
         {
-            byte[] json = JsonSerializer.SerializeToUtf8Bytes(body(pending.Select(i => items[i])), ClientJson.Relaxed.LeaseItems);
-            var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name) { Body = json, IsWorkerRequest = true };
-            IReadOnlyList<LeaseResult> received = (await api.SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(
-                ReplyReader.Results
-            );
+            LeaseItems sent = body(pending.Select(i => items[i]));
+            var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name)
+            {
+                Body = RequestBody.Serialize(sent, ClientJson.Relaxed.LeaseItems),
+                IsWorkerRequest = true,
+            };
+            ApiResponse response = await api.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            IReadOnlyList<LeaseResult> received = response.Consume(json => ReplyReader.Results(json, sent.Tokens()));
             if (received.Count != pending.Count)
                 throw new RaftQueueException("bad_reply", $"Expected {pending.Count} results, but received {received.Count}.")
                 {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -17,9 +16,13 @@ namespace RaftQueue.Client;
 internal ref struct ReplyReader
 {
     private const int MaxNameLength = 16;
+    private const int MaxItems = 1000;
 
     private readonly ReadOnlySpan<byte> _body;
     private readonly Span<char> _name;
+
+    // The lease tokens of the request. The results repeat them in order, so the strings are reused.
+    private readonly IEnumerator<string>? _tokens;
     private Utf8JsonReader _json;
 
     // The queue, type and worker last read. They are usually the same for all jobs in a response, so the strings are reused.
@@ -27,9 +30,14 @@ internal ref struct ReplyReader
         _type,
         _worker;
 
-    private ReplyReader(ReadOnlySpan<byte> body)
+    // The attempts of the previous job. They are immutable, and equal for all jobs that a response leases for the first time.
+    private IReadOnlyList<Attempt> _attempts = [];
+    private ReadOnlySpan<byte> _attemptsJson;
+
+    private ReplyReader(ReadOnlySpan<byte> body, IEnumerable<string>? tokens = null)
     {
         _body = body;
+        _tokens = tokens?.GetEnumerator();
         _name = new char[MaxNameLength];
         _json = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = ClientJson.MaxDepth });
         _json.Read();
@@ -45,9 +53,9 @@ internal ref struct ReplyReader
         new ReplyReader(body).Reply(static (ref reader) => reader.EnqueuedJob(), static () => ClientJson.Default.EnqueuedJob).Jobs
         ?? throw MissingMember("jobs");
 
-    public static LeaseReply Leased(ReadOnlySpan<byte> body)
+    public static LeaseReply Leased(ReadOnlySpan<byte> body, IEnumerable<string>? tokens = null)
     {
-        (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body).Reply(
+        (List<Job>? jobs, List<LeaseResult>? results) = new ReplyReader(body, tokens).Reply(
             static (ref reader) => reader.Job(),
             static () => ClientJson.Default.Job
         );
@@ -55,8 +63,8 @@ internal ref struct ReplyReader
     }
 
     /// <summary>Reads the response to acks, nacks, extends, releases or reschedules.</summary>
-    public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body) =>
-        new ReplyReader(body).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results
+    public static IReadOnlyList<LeaseResult> Results(ReadOnlySpan<byte> body, IEnumerable<string>? tokens = null) =>
+        new ReplyReader(body, tokens).Reply(static (ref reader) => reader.Job(), static () => ClientJson.Default.Job).Results
         ?? throw MissingMember("results");
 
     private static JsonException MissingMember(string member) => new($"The '{member}' property is missing.");
@@ -87,6 +95,7 @@ internal ref struct ReplyReader
     private List<T> Items<T>(ItemReader<T> fastPath, Func<JsonTypeInfo<T>> fallback)
     {
         var items = new List<T>();
+        bool isTopLevel = _json.CurrentDepth == 1;
         Expect(JsonTokenType.StartArray);
         while (NextItem())
         {
@@ -98,6 +107,10 @@ internal ref struct ReplyReader
                 item = JsonSerializer.Deserialize(ref _json, fallback())!;
             }
 
+            // The items of a response have similar lengths, so the first one predicts their number.
+            if (isTopLevel && items.Count == 0)
+                items.Capacity = (int)
+                    Math.Min(MaxItems, (_body.Length - start.TokenStartIndex) / (_json.BytesConsumed - start.TokenStartIndex));
             items.Add(item);
         }
 
@@ -123,12 +136,13 @@ internal ref struct ReplyReader
 
     private LeaseResult? LeaseResult()
     {
+        string? sent = _tokens?.MoveNext() == true ? _tokens.Current : null;
         string? token = null;
         bool isOk = false;
         while (NextMember(out ReadOnlySpan<char> name))
         {
             if (name is "token")
-                token = _json.GetString();
+                token = Shared(ref sent);
             else if (name is "status")
                 isOk = _json.ValueTextEquals("ok"u8);
             else
@@ -224,7 +238,7 @@ internal ref struct ReplyReader
                 job.Payload = Json();
                 return true;
             case "attempts":
-                job.Attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt);
+                job.Attempts = Attempts();
                 return true;
             case "lease" when Lease() is { } read:
                 job.Lease = read;
@@ -232,6 +246,20 @@ internal ref struct ReplyReader
             default:
                 return false;
         }
+    }
+
+    private IReadOnlyList<Attempt> Attempts()
+    {
+        int start = (int)_json.TokenStartIndex;
+        if (!_attemptsJson.IsEmpty && _body[start..].StartsWith(_attemptsJson))
+        {
+            _json.Skip();
+            return _attempts;
+        }
+
+        _attempts = Items(static (ref reader) => reader.Attempt(), static () => ClientJson.Default.Attempt).AsReadOnly();
+        _attemptsJson = _body[start..(int)_json.BytesConsumed];
+        return _attempts;
     }
 
     /// <summary>
@@ -327,7 +355,7 @@ internal ref struct ReplyReader
             return null;
         int start = (int)_json.TokenStartIndex;
         _json.Skip();
-        return new JsonText(Encoding.UTF8.GetString(_body[start..(int)_json.BytesConsumed]));
+        return new JsonText(_body[start..(int)_json.BytesConsumed]);
     }
 
     /// <summary>

@@ -30,6 +30,12 @@ internal static class Telemetry
         "Duration of job handlers."
     );
 
+    /// <summary>Whether any listener receives the spans or metrics of enqueues.</summary>
+    public static bool RecordsSends => Source.HasListeners() || Sent.Enabled;
+
+    /// <summary>Whether any listener receives the spans or metrics of handlers.</summary>
+    public static bool RecordsHandlers => Source.HasListeners() || Consumed.Enabled || Handled.Enabled;
+
     /// <summary>Starts a span for an enqueue, or returns null if there is no listener.</summary>
     public static Activity? StartSend(string queue) => Start("send", queue, ActivityKind.Producer, parent: default);
 
@@ -52,10 +58,7 @@ internal static class Telemetry
     }
 
     /// <summary>Runs a handler in a child span of the enqueue, and records its duration and whether it failed.</summary>
-    public static Task<JobOutcome> ProcessAsync(Job job, Func<Task<JobOutcome>> handle) =>
-        Source.HasListeners() || Consumed.Enabled || Handled.Enabled ? RecordAsync(job, handle) : handle();
-
-    private static async Task<JobOutcome> RecordAsync(Job job, Func<Task<JobOutcome>> handle)
+    public static async ValueTask<JobOutcome> ProcessAsync(Job job, Func<ValueTask<JobOutcome>> handle)
     {
         string? sender = job.Headers.GetValueOrDefault(TraceParent);
         bool isKnown = ActivityContext.TryParse(

@@ -13,7 +13,11 @@ public sealed record Job
     public string? Type { get; init; }
 
     /// <summary>The producer that enqueued the job, if it identified itself.</summary>
-    public string? Source { get; init; }
+    public string? Source
+    {
+        get => Rare.Source;
+        init => Rare = (value ?? Source) is null ? Rare : Rare with { Source = value };
+    }
 
     public JobState State { get; init; }
 
@@ -23,7 +27,11 @@ public sealed record Job
     /// moved to a dead-letter queue. For a waiting job, it is <c>dependency</c> while the job is <see cref="JobState.Blocked"/>
     /// on its dependencies, or <c>limit</c> while a named rate or concurrency limit holds it back.
     /// </summary>
-    public string? Reason { get; init; }
+    public string? Reason
+    {
+        get => Rare.Reason;
+        init => Rare = (value ?? Reason) is null ? Rare : Rare with { Reason = value };
+    }
 
     public int Priority { get; init; }
 
@@ -44,19 +52,31 @@ public sealed record Job
 
     public DateTimeOffset? StartedAt { get; init; }
 
-    public DateTimeOffset? FinishedAt { get; init; }
+    public DateTimeOffset? FinishedAt
+    {
+        get => Rare.FinishedAt;
+        init => Rare = (value ?? FinishedAt) is null ? Rare : Rare with { FinishedAt = value };
+    }
 
-    public string? Group { get; init; }
+    public string? Group
+    {
+        get => Rare.Group;
+        init => Rare = (value ?? Group) is null ? Rare : Rare with { Group = value };
+    }
 
-    public string? UniqueKey { get; init; }
+    public string? UniqueKey
+    {
+        get => Rare.UniqueKey;
+        init => Rare = (value ?? UniqueKey) is null ? Rare : Rare with { UniqueKey = value };
+    }
 
-    // Source-generated deserialization sets omitted properties to null, overriding their initializers.
     public IReadOnlyList<string> Tags
     {
-        get;
-        init => field = value ?? [];
-    } = [];
+        get => Rare.Tags;
+        init => Rare = value is null && Tags.Count == 0 ? Rare : Rare with { Tags = value ?? [] };
+    }
 
+    // Source-generated deserialization sets omitted properties to null, overriding their initializers.
     public IReadOnlyDictionary<string, string> Headers
     {
         get;
@@ -66,24 +86,35 @@ public sealed record Job
     /// <summary>The message attributes of a job that was sent by an SQS client, by name.</summary>
     public IReadOnlyDictionary<string, MessageAttribute> Attributes
     {
-        get;
-        init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty;
-    } = ImmutableDictionary<string, MessageAttribute>.Empty;
+        get => Rare.Attributes;
+        init =>
+            Rare =
+                value is null && Attributes.Count == 0
+                    ? Rare
+                    : Rare with
+                    {
+                        Attributes = value ?? ImmutableDictionary<string, MessageAttribute>.Empty,
+                    };
+    }
 
     /// <summary>
     /// The names of the rate or concurrency limits that apply to the job. It starts only when all of them have capacity.
     /// </summary>
     public IReadOnlyList<string> Limits
     {
-        get;
-        init => field = value ?? [];
-    } = [];
+        get => Rare.Limits;
+        init => Rare = value is null && Limits.Count == 0 ? Rare : Rare with { Limits = value ?? [] };
+    }
 
     /// <summary>
     /// The name of the rate or concurrency limit in <see cref="Limits"/> that currently keeps the job from starting, or null if
     /// there is none. Such a job is in the ready state, and its <see cref="Reason"/> is <c>limit</c>.
     /// </summary>
-    public string? Limit { get; init; }
+    public string? Limit
+    {
+        get => Rare.Limit;
+        init => Rare = (value ?? Limit) is null ? Rare : Rare with { Limit = value };
+    }
 
     /// <summary>
     /// The JSON payload, exactly as it was enqueued. Null if the payload is JSON <c>null</c>, is binary, or was not requested.
@@ -92,15 +123,35 @@ public sealed record Job
 
     /// <summary>The payload, if it was enqueued as bytes.</summary>
     [JsonPropertyName("payloadBase64")]
-    public byte[]? PayloadBytes { get; init; }
+    public byte[]? PayloadBytes
+    {
+        get => Rare.PayloadBytes;
+        init => Rare = (value ?? PayloadBytes) is null ? Rare : Rare with { PayloadBytes = value };
+    }
 
-    public string? ContentType { get; init; }
+    public string? ContentType
+    {
+        get => Rare.ContentType;
+        init => Rare = (value ?? ContentType) is null ? Rare : Rare with { ContentType = value };
+    }
 
-    public JsonText? Result { get; init; }
+    public JsonText? Result
+    {
+        get => Rare.Result;
+        init => Rare = (value ?? Result) is null ? Rare : Rare with { Result = value };
+    }
 
-    public JsonText? Progress { get; init; }
+    public JsonText? Progress
+    {
+        get => Rare.Progress;
+        init => Rare = (value ?? Progress) is null ? Rare : Rare with { Progress = value };
+    }
 
-    public string? Error { get; init; }
+    public string? Error
+    {
+        get => Rare.Error;
+        init => Rare = (value ?? Error) is null ? Rare : Rare with { Error = value };
+    }
 
     public bool CancelRequested { get; init; }
 
@@ -118,33 +169,55 @@ public sealed record Job
     /// <summary>
     /// The name of the recurring schedule that created the job. <see cref="ScheduledFor"/> is the scheduled time of that run.
     /// </summary>
-    public string? Schedule { get; init; }
+    public string? Schedule
+    {
+        get => Rare.Schedule;
+        init => Rare = (value ?? Schedule) is null ? Rare : Rare with { Schedule = value };
+    }
 
-    public DateTimeOffset? ScheduledFor { get; init; }
+    public DateTimeOffset? ScheduledFor
+    {
+        get => Rare.ScheduledFor;
+        init => Rare = (value ?? ScheduledFor) is null ? Rare : Rare with { ScheduledFor = value };
+    }
 
     /// <summary>The original job, if this job was created from a dead job in another queue.</summary>
-    public JobReference? Origin { get; init; }
+    public JobReference? Origin
+    {
+        get => Rare.Origin;
+        init => Rare = (value ?? Origin) is null ? Rare : Rare with { Origin = value };
+    }
 
     /// <summary>The job that replaced this one, if this job was moved to a dead-letter queue.</summary>
-    public JobReference? MovedTo { get; init; }
+    public JobReference? MovedTo
+    {
+        get => Rare.MovedTo;
+        init => Rare = (value ?? MovedTo) is null ? Rare : Rare with { MovedTo = value };
+    }
 
     /// <summary>
     /// The jobs in <see cref="NewJob.DependsOn"/>, in the same order, with their results. Omitted when jobs are listed.
     /// </summary>
     public IReadOnlyList<JobDependency> Dependencies
     {
-        get;
-        init => field = value ?? [];
-    } = [];
+        get => Rare.Dependencies;
+        init => Rare = value is null && Dependencies.Count == 0 ? Rare : Rare with { Dependencies = value ?? [] };
+    }
 
     /// <summary>The ids of up to 100 jobs in the same shard that depend on this job. Omitted when jobs are listed.</summary>
     public IReadOnlyList<string> Dependents
     {
-        get;
-        init => field = value ?? [];
-    } = [];
+        get => Rare.Dependents;
+        init => Rare = value is null && Dependents.Count == 0 ? Rare : Rare with { Dependents = value ?? [] };
+    }
 
     /// <summary>Whether the job is in a final state: succeeded, dead or cancelled.</summary>
     [JsonIgnore]
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
+
+    /// <summary>
+    /// The storage of the members that most leased jobs do not have. The deserializer assigns every member, so their accessors
+    /// copy this record only if the member has or gets a value.
+    /// </summary>
+    internal RareJobMembers Rare { get; init; } = RareJobMembers.None;
 }

@@ -5,31 +5,65 @@ namespace RaftQueue.Client;
 /// <summary>The result of one ack, nack, extend, release or reschedule.</summary>
 public sealed record LeaseResult
 {
+    private readonly RareMembers _rare = RareMembers.None;
+
     public required string Token { get; init; }
 
     public LeaseStatus Status { get; init; }
 
     /// <summary>The stable error code, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
-    public string? Code { get; init; }
+    public string? Code
+    {
+        get => _rare.Code;
+        init => _rare = (value ?? Code) is null ? _rare : _rare with { Code = value };
+    }
 
     /// <summary>A description of the error, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
-    public string? Detail { get; init; }
+    public string? Detail
+    {
+        get => _rare.Detail;
+        init => _rare = (value ?? Detail) is null ? _rare : _rare with { Detail = value };
+    }
 
     /// <summary>
     /// The ids of the follow-up jobs, in order. An id is null if the job belongs to another shard, which assigns it shortly
     /// afterwards. The list is null if the call was a retry of one that had already taken effect.
     /// </summary>
-    public IReadOnlyList<string?>? Then { get; init; }
+    public IReadOnlyList<string?>? Then
+    {
+        get => _rare.Then;
+        init => _rare = (value ?? Then) is null ? _rare : _rare with { Then = value };
+    }
 
     /// <summary>For an extend, the time at which the lease expires.</summary>
-    public DateTimeOffset? ExpiresAt { get; init; }
+    public DateTimeOffset? ExpiresAt
+    {
+        get => _rare.ExpiresAt;
+        init => _rare = (value ?? ExpiresAt) is null ? _rare : _rare with { ExpiresAt = value };
+    }
 
     /// <summary>For an extend, the time remaining on the lease when the server responded.</summary>
     [JsonPropertyName("remainingMs")]
-    public TimeSpan? Remaining { get; init; }
+    public TimeSpan? Remaining
+    {
+        get => _rare.Remaining;
+        init => _rare = (value ?? Remaining) is null ? _rare : _rare with { Remaining = value };
+    }
 
     /// <summary>
     /// For an extend, whether cancellation of the job was requested. The worker should then finish or abandon the job.
     /// </summary>
     public bool CancelRequested { get; init; }
+
+    /// <summary>The members that the result of a successful ack does not have. Such results share one instance.</summary>
+    private sealed record RareMembers
+    {
+        public static RareMembers None { get; } = new();
+
+        public string? Code { get; init; }
+        public string? Detail { get; init; }
+        public IReadOnlyList<string?>? Then { get; init; }
+        public DateTimeOffset? ExpiresAt { get; init; }
+        public TimeSpan? Remaining { get; init; }
+    }
 }

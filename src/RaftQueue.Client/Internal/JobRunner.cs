@@ -1,0 +1,243 @@
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Runs the jobs that a <see cref="Worker"/> has leased and reports their outcomes. <see cref="RunAsync"/> waits for
+/// the report itself instead of calling another asynchronous method, which would allocate its state for every job.
+/// </summary>
+/// <param name="ended">Signaled when the worker is stopped or aborted. Jobs that have not started are then released.</param>
+/// <param name="abortToken">Signaled when the running jobs must be cancelled too.</param>
+internal sealed class JobRunner(
+    RaftQueueClient client,
+    WorkerOptions options,
+    JobHandler handler,
+    PendingOutcomes done,
+    CancellationToken ended,
+    CancellationToken abortToken
+) : IDisposable
+{
+    /// <summary>The timeout for all outcomes that are already being reported when the worker is aborted.</summary>
+    private readonly ShutdownTimeout _abortTimeout = new(abortToken);
+
+    public void Dispose() => _abortTimeout.Dispose();
+
+    /// <summary>Starts the jobs of one lease response, and adds a task for each to <paramref name="running"/>.</summary>
+    public void Start(IReadOnlyList<Job> jobs, HashSet<Task> running)
+    {
+        var timer = new KeepAliveTimer(client, options, jobs.Count);
+        foreach (Job job in jobs)
+        {
+            if (job.Lease?.Token is not { } token)
+            {
+                running.Add(
+                    Task.FromException(new RaftQueueException("bad_reply", "The server returned a leased job without a lease."))
+                );
+                continue;
+            }
+
+            var started = new RunningJob(new JobRun(job, token), timer, abortToken);
+            timer.Add(started);
+            running.Add(RunAsync(started));
+        }
+
+        timer.Start();
+    }
+
+    /// <summary>
+    /// Runs a job and reports its outcome. Because giving up would waste completed work, the report is retried until the lease is
+    /// considered abandoned: the lease has expired, and no node has responded for a further lease duration.
+    /// </summary>
+    private async Task RunAsync(RunningJob job)
+    {
+        ShutdownTimeout timeout = _abortTimeout;
+        try
+        {
+            // The handler may block before its first await, which must not delay the other jobs.
+            await Task.Yield();
+            await ProcessAsync(job).ConfigureAwait(false);
+            if (job.Run.IsLeaseLost)
+            {
+                options.OnFinished?.Invoke(
+                    job.Run,
+                    job.Outcome!,
+                    new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.LeaseLost }
+                );
+                return;
+            }
+
+            if (job.Outcome!.IsRelease || abortToken.IsCancellationRequested)
+                timeout = new ShutdownTimeout(job.Outcome.IsRelease ? ended : abortToken);
+            for (TimeSpan pause = Worker.ErrorDelay; ; )
+            {
+                LeaseResult result;
+                try
+                {
+                    object item = ItemOf(job.Run.Token, job.Outcome);
+                    result = (job.Outcome.IsRelease ? null : await done.ReportAsync(job.Run.Token, item).ConfigureAwait(false))
+                        ?? await SendAsync(item, timeout.Token).ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (timeout.Token.IsCancellationRequested)
+                {
+                    result = new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.Unknown };
+                }
+                catch (RaftQueueException exception)
+                {
+                    result = OnReportFailed(job.Run.Token, exception);
+                }
+
+                if (!TryPrepareRetry(job, result, ref pause, timeout.Token, out Task prepared))
+                {
+                    options.OnFinished?.Invoke(job.Run, job.Outcome, result);
+                    return;
+                }
+
+                await prepared.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            job.Dispose();
+            if (timeout != _abortTimeout)
+                timeout.Dispose();
+        }
+    }
+
+    /// <summary>Runs the handler, sets the job's outcome and stops extending the lease.</summary>
+    private async Task ProcessAsync(RunningJob job)
+    {
+        CancellationToken cancellationToken = job.CancelHandler.Token;
+        JobOutcome outcome =
+            ended.IsCancellationRequested ? JobOutcome.Release()
+            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, cancellationToken).ConfigureAwait(false)
+            : await HandleAsync(job.Run, cancellationToken).ConfigureAwait(false);
+        job.Timer.OnHandled(job, outcome);
+        if (job.Keeper is not { } keeper)
+            return;
+        await keeper.StopAsync().ConfigureAwait(false);
+        if (!job.Run.IsLeaseLost && !outcome.IsRelease)
+            await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
+    }
+
+    private ValueTask<JobOutcome> HandleAndRecordAsync(JobRun run, CancellationToken cancellationToken) =>
+        Telemetry.ProcessAsync(run.Job, () => HandleAsync(run, cancellationToken));
+
+    private async ValueTask<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client
+                .WithFollowUpsAsync(run, await handler(run, cancellationToken).ConfigureAwait(false))
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (abortToken.IsCancellationRequested)
+        {
+            return JobOutcome.Release();
+        }
+        catch (Exception exception)
+        {
+            string error = run.IsCancelRequested ? "cancelled" : exception.ToString();
+            var failure = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
+            return await client.WithFollowUpsAsync(run, failure).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Returns false if the result of a report is final. Otherwise <paramref name="prepared"/> completes when the job's outcome,
+    /// which may have been replaced, should be reported again.
+    /// </summary>
+    private bool TryPrepareRetry(
+        RunningJob job,
+        LeaseResult result,
+        ref TimeSpan pause,
+        CancellationToken timeout,
+        out Task prepared
+    )
+    {
+        prepared = Task.CompletedTask;
+        JobOutcome outcome = job.Outcome!;
+
+        // The server may reject either the job's result or its follow-up jobs. Only an error message about the result starts with
+        // "result".
+        bool isFollowUpRejected =
+            outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
+        if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)
+        {
+            prepared = DropFollowUpsAsync(job, $"{result.Code}: {result.Detail}");
+            return true;
+        }
+
+        if (result.Status == LeaseStatus.Invalid && outcome is JobOutcome.Success { Result: not null })
+        {
+            // The server rejected the job's result as invalid. Report the error and ack again without the result, so that the
+            // completed work is not repeated.
+            options.OnError?.Invoke(
+                new RaftQueueException(
+                    result.Code ?? "invalid_request",
+                    $"The result of job {job.Run.Job.Id} was discarded: {result.Detail}"
+                )
+            );
+            job.Outcome = JobOutcome.Done() with { FollowUps = outcome.FollowUps };
+            return true;
+        }
+
+        bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
+        if (!isUnresolved || job.IsAbandoned || timeout.IsCancellationRequested)
+            return false;
+        prepared = Worker.DelayAsync(pause, timeout);
+        if (IsAuthError(result.Code))
+            pause = Worker.NextBackoff(pause);
+        return true;
+    }
+
+    private async Task DropFollowUpsAsync(RunningJob job, string reason) =>
+        job.Outcome = await client.WithRejectedFollowUpsAsync(job.Run, job.Outcome!, reason).ConfigureAwait(false);
+
+    private LeaseResult OnReportFailed(string token, RaftQueueException exception)
+    {
+        options.OnError?.Invoke(exception);
+        bool isRejected = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
+        if (options.OnLeaseRequest is not null && IsAuthError(exception.Code))
+            isRejected = false;
+        return new LeaseResult
+        {
+            Token = token,
+            Status = isRejected ? LeaseStatus.Invalid : LeaseStatus.Unknown,
+            Code = exception.Code,
+            Detail = exception.Message,
+        };
+    }
+
+    /// <summary>
+    /// Whether the error is an authentication or authorization failure. Access tokens are rotated, so such an error may be
+    /// temporary, and a worker that keeps running must not discard completed work because of it.
+    /// </summary>
+    private static bool IsAuthError(string? code) => code is "unauthorized" or "forbidden";
+
+    private static object ItemOf(string token, JobOutcome outcome) =>
+        outcome switch
+        {
+            JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps },
+            JobOutcome.Failure failure => new Nack(token, failure.Error)
+            {
+                Delay = failure.Delay,
+                Dead = failure.Final ? true : null,
+                Then = outcome.FollowUps,
+            },
+            JobOutcome.Return back => new Release(token) { Delay = back.Delay },
+            JobOutcome.Repeat again => new Reschedule(token)
+            {
+                Delay = again.Delay,
+                Payload = again.Payload,
+                Then = outcome.FollowUps,
+            },
+            _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
+        };
+
+    private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
+        item switch
+        {
+            Ack ack => client.AckAsync(ack, cancellationToken),
+            Nack nack => client.NackAsync(nack, cancellationToken),
+            Release release => client.ReleaseAsync(release, cancellationToken),
+            _ => client.RescheduleAsync((Reschedule)item, cancellationToken),
+        };
+}

@@ -162,7 +162,7 @@ public readonly record struct JsonText
     public override string ToString() => Text;
 
     /// <summary>
-    /// Text as it was received. The deserializer reads UTF-8, so a payload is converted to a string only if the text is requested.
+    /// Text as it was received. The deserializer reads UTF-8, so a payload is converted to a string only on request.
     /// </summary>
     private sealed class Utf8Text(byte[] bytes)
     {

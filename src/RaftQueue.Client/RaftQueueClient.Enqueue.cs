@@ -13,6 +13,7 @@ public sealed partial class RaftQueueClient
     private const int MaxJobs = 1000;
     private const int MaxBytes = 7 << 20;
 
+    private static readonly TimeSpan DefaultEnqueueWait = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<string, RequestBatcher<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
 
     /// <summary>Enqueues a job. When the call completes, a majority of the nodes have written the job to disk.</summary>
@@ -210,21 +211,20 @@ public sealed partial class RaftQueueClient
         _enqueues.GetOrAdd(
             queue,
             static (name, client) =>
-                new(
-                    MaxJobs,
-                    MaxBytes,
-                    client._options.MaxBatchWait,
-                    Length,
-                    (jobs, isSplit) => client.SendSharedRequestAsync(name, jobs, isSplit),
-                    job => job.Unique is not null
+                new(MaxJobs, MaxBytes, client._options.MaxBatchWait, Length, (jobs, elapsed) =>
+                    client.SendSharedRequestAsync(name, jobs, elapsed)
                 ),
             this
         );
 
-    private async Task<IReadOnlyList<EnqueuedJob>> SendSharedRequestAsync(string queue, IReadOnlyList<NewJob> jobs, bool isSplit)
+    private async Task<IReadOnlyList<EnqueuedJob>> SendSharedRequestAsync(
+        string queue,
+        IReadOnlyList<NewJob> jobs,
+        TimeSpan? elapsed
+    )
     {
-        // A rejected batch is split and resent. Its jobs already waited for space in a full queue, so do not wait again.
-        TimeSpan? wait = isSplit ? TimeSpan.Zero : null;
+        // The parts of a rejected batch wait for space in a full queue only for the rest of the server's default time.
+        TimeSpan? wait = elapsed > DefaultEnqueueWait ? TimeSpan.Zero : DefaultEnqueueWait - elapsed;
         return jobs.Count == 1
             ? [await EnqueueOneAsync(queue, jobs[0], idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false)]
             : await EnqueueAllAsync(queue, jobs, idempotencyKey: null, wait, CancellationToken.None).ConfigureAwait(false);

@@ -131,14 +131,14 @@ public sealed class SharedRequestTests
 
     /// <summary>
     /// The server rejects a whole batch that does not fit into a queue. The calls that would have succeeded separately must still
-    /// succeed, and finding them must not take a request for each job.
+    /// succeed.
     /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(100)]
     [InlineData(256)]
-    public async Task AnAlmostFullQueueAcceptsTheEarliestJobsInFewRequests(int capacity)
+    public async Task AnAlmostFullQueueAcceptsTheEarliestJobs(int capacity)
     {
         int free = capacity;
         var gate = new Gate(request =>
@@ -156,7 +156,19 @@ public sealed class SharedRequestTests
             Assert.Equal($"job{i}", (await calls[i]).Id);
         foreach (Task<EnqueuedJob> call in calls[capacity..])
             Assert.Equal("queue_full", (await Assert.ThrowsAsync<RaftQueueException>(() => call)).Code);
-        Assert.InRange(gate.Requests.Count, 2, 2 + (2 * 8)); // at most two requests for each halving of the batch
+    }
+
+    /// <summary>A queue with <c>onFull: wait</c> rejects a batch that is larger than its <c>maxJobs</c> immediately.</summary>
+    [Fact]
+    public async Task CallsWaitForSpaceAlthoughTheirBatchIsLargerThanTheQueue()
+    {
+        var gate = new Gate(request =>
+            CountJobs(request) > 4 || request.Uri.Query == "?waitMs=0" ? FakeServers.Problem(429, "queue_full") : null
+        );
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 10).Select(i => client.EnqueueAsync("q", $"job{i}"))];
+        gate.Open();
+        Assert.Equal(Enumerable.Range(0, 10).Select(i => $"job{i}"), (await Task.WhenAll(calls)).Select(job => job.Id));
     }
 
     [Fact]
@@ -167,7 +179,7 @@ public sealed class SharedRequestTests
         );
         using RaftQueueClient client = gate.Client;
         Task<EnqueuedJob>[] others = [.. Enumerable.Range(0, 10).Select(_ => client.EnqueueAsync("q", "new"))];
-        Task<EnqueuedJob> duplicate = client.EnqueueAsync("q", "duplicate", new NewJob { Unique = new("key") });
+        Task<EnqueuedJob> duplicate = client.EnqueueAsync("q", "duplicate"); // as with uniqueBy, only the server knows
         gate.Open();
         Assert.Equal("duplicate", (await duplicate).Id);
         foreach (Task<EnqueuedJob> call in others)

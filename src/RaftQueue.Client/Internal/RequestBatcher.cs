@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftQueue.Client;
 
 /// <summary>
@@ -9,20 +11,17 @@ namespace RaftQueue.Client;
 /// <param name="maxWait">How long calls wait for the previous request.</param>
 /// <param name="length">Estimates the size of an item in bytes.</param>
 /// <param name="send">
-/// Sends items and returns their results in order. The flag is true if the items were split from a rejected batch.
+/// Sends items and returns their results in order. If the items were split from a rejected batch, the time span is
+/// the time since that batch was sent. Otherwise it is null.
 /// </param>
-/// <param name="mayBeDuplicate">Whether an item may duplicate an existing job, in which case a full queue accepts it.</param>
 internal sealed class RequestBatcher<TItem, TResult>(
     int maxItems,
     int maxBytes,
     TimeSpan maxWait,
     Func<TItem, int> length,
-    Func<IReadOnlyList<TItem>, bool, Task<IReadOnlyList<TResult>>> send,
-    Func<TItem, bool>? mayBeDuplicate = null
+    Func<IReadOnlyList<TItem>, TimeSpan?, Task<IReadOnlyList<TResult>>> send
 )
 {
-    private const string QueueFull = "queue_full";
-
     private readonly Lock _lock = new();
     private readonly Queue<Caller> _callers = new();
     private bool _isSending;
@@ -73,7 +72,7 @@ internal sealed class RequestBatcher<TItem, TResult>(
     /// </summary>
     private async Task SendAndWaitAsync(List<Caller> callers)
     {
-        Task sending = SendAsync(callers, isSplit: false);
+        Task sending = SendAsync(callers, Stopwatch.GetTimestamp(), isSplit: false);
         await sending.WaitAsync(maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -81,54 +80,35 @@ internal sealed class RequestBatcher<TItem, TResult>(
     /// Sends the callers' items and completes their tasks. If the server rejects the batch because of its content, each half is
     /// retried separately, so that an invalid item only fails its own caller.
     /// </summary>
-    /// <returns>A rejection that would also apply to the items after these, or null if those can be sent.</returns>
-    private async Task<RaftQueueException?> SendAsync(List<Caller> callers, bool isSplit)
+    private async Task SendAsync(List<Caller> callers, long startedAt, bool isSplit)
     {
+        TimeSpan? elapsed = isSplit ? Stopwatch.GetElapsedTime(startedAt) : null;
         try
         {
-            IReadOnlyList<TResult> results = await send(callers.ConvertAll(caller => caller.Item), isSplit).ConfigureAwait(false);
+            IReadOnlyList<TResult> results = await send(callers.ConvertAll(caller => caller.Item), elapsed).ConfigureAwait(false);
             for (int i = 0; i < callers.Count; i++)
                 callers[i].Complete(results[i]);
-            return null;
         }
-        catch (RaftQueueException exception)
-            when (callers.Count > 1 && IsRejection(exception) && !AppliesToAll(exception, callers.Count))
+        catch (RaftQueueException exception) when (callers.Count > 1 && DependsOnContent(exception))
         {
             int half = callers.Count / 2;
-            if (await SendAsync(callers[..half], isSplit: true).ConfigureAwait(false) is not { } rejection)
-                return await SendAsync(callers[half..], isSplit: true).ConfigureAwait(false);
-            var undecided = new List<Caller>();
-            foreach (Caller caller in callers[half..])
-            {
-                if (rejection.Code == QueueFull && mayBeDuplicate?.Invoke(caller.Item) == true)
-                    undecided.Add(caller);
-                else
-                    caller.Fail(rejection);
-            }
-
-            if (undecided.Count > 0)
-                await SendAsync(undecided, isSplit: true).ConfigureAwait(false);
-            return rejection;
+            await SendAsync(callers[..half], startedAt, isSplit: true).ConfigureAwait(false);
+            await SendAsync(callers[half..], startedAt, isSplit: true).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
             foreach (Caller caller in callers)
                 caller.Fail(exception);
-            return exception is RaftQueueException rejection && IsRejection(rejection) && AppliesToAll(rejection, callers.Count)
-                ? rejection
-                : null;
         }
     }
 
-    private static bool IsRejection(RaftQueueException exception) =>
-        exception is { IsOutcomeUnknown: false, Status: (>= 400 and < 500) or 501 };
-
     /// <summary>
-    /// Whether the server would reject any other items in the same way. A queue that is too full for a batch may still accept
-    /// part of it, so it only counts as full once it has rejected a single job.
+    /// Whether the server may accept part of a batch that it rejected. This includes a full queue, which accepts the jobs that
+    /// still fit and any duplicates of unique jobs.
     /// </summary>
-    private static bool AppliesToAll(RaftQueueException rejection, int itemCount) =>
-        rejection.Code == QueueFull ? itemCount == 1 : rejection.Status is 401 or 403 or 429;
+    private static bool DependsOnContent(RaftQueueException exception) =>
+        exception.Code == "queue_full"
+        || exception is { IsOutcomeUnknown: false, Status: (>= 400 and < 500 and not (401 or 403 or 429)) or 501 };
 
     /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>
     private List<Caller> Take()

@@ -24,23 +24,24 @@ public sealed class BulkCheckerTests
             DoneAt = 1,
         };
         operation.Processed.AddRange([(first, 1), (second, 1)]);
-        Expect(holds, "in the order", () => BulkChecker.CheckOrderAndPace([operation], lastIndex: 1, queueCount: 1));
+        Expect(holds, "in the order", () => BulkChecker.CheckOrderAndPace([operation], queueCount: 1));
     }
 
     [Theory]
-    [InlineData(10L, true)]
-    [InlineData(1_000L, false)]
-    [InlineData(null, false)]
-    public void ASmallOperationEndsSoon(long? doneAt, bool holds)
+    [InlineData(10, 10L, true)]
+    [InlineData(1_000, 1_000L, false)]
+    [InlineData(1_000, null, false)]
+    public void ASmallOperationEndsSoon(long ticks, long? doneAt, bool holds)
     {
         var operation = new ModelOperation
         {
             Queue = Queue,
             JobsInScope = 2,
             MaxConcurrent = 2,
+            Ticks = ticks,
             DoneAt = doneAt,
         };
-        Expect(holds, "entries for 2 jobs", () => BulkChecker.CheckOrderAndPace([operation], lastIndex: 1_000, queueCount: 1));
+        Expect(holds, "ticks for 2 jobs", () => BulkChecker.CheckOrderAndPace([operation], queueCount: 1));
     }
 
     [Theory]

@@ -112,6 +112,12 @@ public sealed class ApplyOutput : IDisposable
     /// </summary>
     public bool CheckpointStarted { get; internal set; }
 
+    /// <summary>Whether a command was applied that the shard's leader did not generate itself.</summary>
+    public bool HasRequests { get; internal set; }
+
+    /// <summary>The size of the last applied <see cref="Commands.TickCommand"/>, or 0 if there was none.</summary>
+    public int TickPercent { get; internal set; }
+
     /// <summary>The total size of the encoded results, including large ones in their own arrays.</summary>
     internal long RenderedBytes => Buffer.Length + _largeResultBytes;
 
@@ -162,6 +168,8 @@ public sealed class ApplyOutput : IDisposable
         Awaited.Clear();
         AwaitedBytes = 0;
         CheckpointStarted = false;
+        HasRequests = false;
+        TickPercent = 0;
         Generation++;
     }
 

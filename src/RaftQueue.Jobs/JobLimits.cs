@@ -105,4 +105,10 @@ public static class JobLimits
 
     /// <summary>The maximum number of timers that one entry fires.</summary>
     public const int TimersPerEntry = 1_000;
+
+    /// <summary>
+    /// During a timer backlog, a command fires one timer, and another for each multiple of this size in its body. Commands create
+    /// timers roughly in proportion to their size, so a high load cannot outrun the ticks.
+    /// </summary>
+    public const int CommandBytesPerTimer = 32;
 }

@@ -44,6 +44,16 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>
+    /// The monotonic time until which background work yields, because a request was recently applied. It covers all shards, which
+    /// share the apply loop. Written by that loop.
+    /// </summary>
+    public long ServesRequestsUntilMicroseconds
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Whether there is no disk space for state pages that need to be evicted. Written by the apply loop.</summary>
     public bool StateShortOfSpace
     {

@@ -70,6 +70,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     /// <summary>Gets or sets a callback that receives the path and offset before every write.</summary>
     public Action<string, long>? OnWrite { get; set; }
 
+    /// <summary>Called before each blocking read.</summary>
+    public Action? OnRead { get; set; }
+
     public long CountOf(DiskOperation kind) => Volatile.Read(ref _counts[(int)kind]);
 
     /// <summary>
@@ -466,6 +469,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
                 CheckAlive();
                 if (!disk.IsBeingInspected)
                     disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
+                disk.OnRead?.Invoke();
                 return inode.Read(offset, buffer);
             }
         }

@@ -203,7 +203,7 @@ public sealed class ShardGroundTruth
                 _exchanges.Add((header.Index, exchange));
             _model.StateIsFull = codes[position++] == ResultCode.StateFull;
             Run(frame);
-            _model.FireDueTimers();
+            _model.EndCommand((CommandType)frame.Type, frame.Body);
         }
 
         _model.End(operationSteps);

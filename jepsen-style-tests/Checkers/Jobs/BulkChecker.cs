@@ -31,17 +31,16 @@ public static class BulkChecker
             }
 
             int queueCount = shard.Jobs.Select(job => job.Queue).Concat(shard.Queues).Distinct().Count();
-            CheckOrderAndPace(shard.Operations, shard.LastIndex.Value, queueCount);
+            CheckOrderAndPace(shard.Operations, queueCount);
         }
     }
 
     /// <summary>
-    /// Checks that bulk operations process jobs in enqueue order and finish within a bounded number of log entries.
+    /// Checks that bulk operations process jobs in enqueue order and finish within a bounded number of ticks.
     /// </summary>
     /// <param name="operations">The bulk operations of one shard.</param>
-    /// <param name="lastIndex">The index of the shard's last entry.</param>
     /// <param name="queueCount">The number of queues that the shard has ever had.</param>
-    public static void CheckOrderAndPace(IEnumerable<ModelOperation> operations, long lastIndex, int queueCount)
+    public static void CheckOrderAndPace(IEnumerable<ModelOperation> operations, int queueCount)
     {
         ArgumentNullException.ThrowIfNull(operations);
         foreach (ModelOperation operation in operations)
@@ -54,13 +53,12 @@ public static class BulkChecker
                 $"P16: {NameOf(operation)} processed jobs in the order {string.Join(' ', order)}"
             );
 
-            // Compute an upper bound on the operation's duration in log entries. Every entry advances at least one running
+            // Compute an upper bound on the operation's duration in ticks. Every tick advances at least one running
             // operation by one step ("turn"), which finds a job, processes a job or finishes scanning a queue.
             long turns = (2L * operation.JobsInScope) + (operation.Queue is null ? queueCount : 1) + 2;
-            long entries = (operation.DoneAt ?? lastIndex) - operation.AcceptedAt;
             Require.That(
-                entries <= turns * operation.MaxConcurrent,
-                $"P16: {NameOf(operation)} took {entries} entries for {operation.JobsInScope} jobs"
+                operation.Ticks <= turns * operation.MaxConcurrent,
+                $"P16: {NameOf(operation)} took {operation.Ticks} ticks for {operation.JobsInScope} jobs"
             );
         }
     }

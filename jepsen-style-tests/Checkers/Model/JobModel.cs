@@ -46,7 +46,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private ulong _sequence;
     private ulong _fence;
     private readonly List<ModelQueue> _everyQueue = [];
-    private int _timerBudget;
     private ModelQueue? _finishedIn;
 
     public ReplicatedSettings Settings { get; private set; } = initial;
@@ -132,69 +131,6 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// Counts how often rare cases were exercised, such as manual retries, bulk changes and calls on expired leases.
     /// </summary>
     public ModelCoverage Coverage { get; } = new();
-
-    /// <summary>
-    /// Whether timers are still due after this log entry has fired the maximum number, <see cref="MaxTimersPerEntry"/>. During
-    /// such a backlog, a job's overdue timers fire when a command accesses the job. Other jobs stay unchanged, also for readers,
-    /// until a later entry.
-    /// </summary>
-    private bool HasTimerBacklog => _timerBudget == 0 && NextTimerAt <= Now;
-
-    /// <summary>
-    /// Starts an entry: advances time and fires due timers in order of time, kind and job sequence, up to the limit per entry.
-    /// </summary>
-    public void Begin(long now)
-    {
-        Limits.Now = Now = Math.Max(Now, now);
-        _timerBudget = MaxTimersPerEntry;
-        _finishedSnapshots.Clear();
-        FireDueTimers();
-        if (HasTimerBacklog)
-            Backlog.Entries++;
-    }
-
-    /// <summary>
-    /// Fires the timers that are due, until the limit on timers per log entry is reached. Called after each command, which may
-    /// have made more timers due.
-    /// </summary>
-    public void FireDueTimers()
-    {
-        while (_timerBudget > 0 && NextTimerAt <= Now)
-        {
-            _timerBudget--;
-            (long Time, int Kind, ulong Sequence, Int128 Key) due = _timers.Min;
-            switch (due.Kind)
-            {
-                case KeyEnds:
-                    _timers.Remove(due);
-                    _keys.Remove(due.Key);
-                    break;
-                case Trims:
-                    ContinueTrimming(_everyQueue[(int)due.Key], due);
-                    break;
-                case PermitAvailable:
-                    AwaitPermit(_everyQueue[(int)due.Key]);
-                    break;
-                case GroupConcurrencyRaised:
-                    AdmitNext(_everyQueue[(int)due.Key], due);
-                    break;
-                case NotifyDependents:
-                    NotifyNext(due);
-                    TrimAfterFinish();
-                    break;
-                case OperationExpires:
-                    _timers.Remove(due);
-                    _operations.Remove(due.Sequence);
-                    break;
-                case ScheduleIsDue:
-                    Fire(_schedules.Values.First(schedule => schedule.Number == due.Sequence));
-                    break;
-                default:
-                    FireTimer(_jobs[due.Sequence], due.Kind);
-                    break;
-            }
-        }
-    }
 
     public void Set(ReplicatedSettings settings)
     {

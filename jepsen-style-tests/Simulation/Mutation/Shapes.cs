@@ -162,7 +162,7 @@ internal static class Shapes
 
     /// <summary>
     /// Adds purges, redrives of dead jobs, manual retries and bulk changes to the workload. Bulk operations process only one job
-    /// per log entry, so that they span many entries.
+    /// per tick, so that they span many entries.
     /// </summary>
     public static Func<ulong, RunCase> Operating(Func<ulong, RunCase> shape) =>
         seed =>

@@ -108,5 +108,5 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
         replica.Raft is { LeaderReady: true, IsTransferring: false }
         && !replica.Clock.MayHaveSlept
         && replica.Link.AppliedIndex == replica.Raft.LastIndex
-        && replica.Link.NextDueMs <= replica.Clock.NowMs;
+        && (replica.Link.Applied.HasDueWork || replica.Link.NextDueMs <= replica.Clock.NowMs);
 }

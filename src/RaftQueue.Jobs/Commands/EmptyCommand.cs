@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>The body of <see cref="CommandType.Tick"/> and <see cref="CommandType.Checkpoint"/>: an empty array.</summary>
+/// <summary>The body of <see cref="CommandType.Checkpoint"/> and of a standard tick: an empty array.</summary>
 public static class EmptyCommand
 {
     public static void Write(in MessagePackWriter writer) => writer.WriteArrayHeader(0);

@@ -6,7 +6,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Runs purges, redrives and bulk changes. A command starts an operation, and that entry and each following entry do a bounded
+/// Runs purges, redrives and bulk changes. A command starts an operation, and that entry and each following tick do a bounded
 /// part of the work. An operation first selects the jobs that matched when it was accepted (<see cref="OperationScan"/>), then
 /// processes them in enqueue order. Running operations are served round-robin.
 /// </summary>
@@ -20,8 +20,8 @@ internal sealed class BulkOperations(
 ) : JobStorePart(state)
 {
     /// <summary>
-    /// The cost of processing one job, in the work units ("points") that limit how much bulk work one log entry does. An entry's
-    /// budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times this value.
+    /// The cost of processing one job, in the work units ("points") that limit how much bulk work one log entry does. A standard
+    /// step's budget is <see cref="ReplicatedSettings.OperationJobsPerEntry"/> times this value.
     /// </summary>
     private const int JobPoints = 16;
 
@@ -77,13 +77,18 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>
-    /// Advances the running purges, redrives and bulk changes by the amount of work allowed for one log entry. Called after all
+    /// Advances the running purges, redrives and bulk changes if the entry has a tick or accepted an operation. Called after all
     /// other work of the entry.
     /// </summary>
     public void Advance()
     {
-        int points = _state.Settings.OperationJobsPerEntry * JobPoints;
-        int share = Math.Max(JobPoints, points / Math.Max(1, _operations.RunningCount));
+        foreach (RunningOperation operation in _operations.Running)
+            ScanArrivals(operation);
+        if (_entry.StepPercent == 0)
+            return;
+        int standardPoints = _state.Settings.OperationJobsPerEntry * JobPoints;
+        int points = Math.Max(JobPoints, standardPoints * _entry.StepPercent / TickCommand.StandardPercent);
+        int share = Math.Max(JobPoints, points / Math.Max(1, _operations.Running.Length));
         while (points > 0 && _operations.AnyRunning)
             points -= RunTurn(_operations.NextTurn(), Math.Min(share, points));
     }
@@ -115,6 +120,8 @@ internal sealed class BulkOperations(
             Through = filter.States == 0 ? 0 : _state.Root.LastSequence,
             Phase = filter.States == 0 ? OperationPhase.Processing : OperationPhase.Scanning,
         };
+        // A small operation finishes in the entry that accepts it.
+        _entry.RequestStep(TickCommand.StandardPercent);
         return _operations.Add(record, arguments.WrittenSpan);
     }
 
@@ -133,6 +140,22 @@ internal sealed class BulkOperations(
     }
 
     /// <summary>
+    /// Scans one extra job, outside the work budget, for each job that was added or changed state since the last call, so that
+    /// producers cannot outrun the scan. This work is proportional to the work that affected those jobs.
+    /// </summary>
+    private void ScanArrivals(RunningOperation operation)
+    {
+        int arrivals = operation.Record.Arrivals;
+        if (arrivals == 0)
+            return;
+        operation.Record.Arrivals = 0;
+        JobFilter filter = operation.ReadFilter();
+        readAhead.BeginTurn();
+        for (; arrivals > 0 && operation.Record.Phase == OperationPhase.Scanning; arrivals--)
+            _scan.Step(operation, filter, arrivals);
+    }
+
+    /// <summary>
     /// Works on one operation until it is done or has used its share of the entry's work budget (see <see cref="JobPoints"/>).
     /// Returns the points used.
     /// </summary>
@@ -141,21 +164,13 @@ internal sealed class BulkOperations(
         ref OperationRecord record = ref operation.Record;
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
-
-        // Scan one extra step, outside the work budget, for each job that was added or changed state since this operation last
-        // ran, so that producers cannot outrun the scan. This work is bounded by the size of the entries that added those jobs.
-        int arrivals = record.Arrivals;
-        record.Arrivals = 0;
-        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning; arrivals--)
-            _scan.Step(operation, filter, arrivals);
-
         int spent = 0;
         while (spent < share && record.Phase != OperationPhase.Done)
         {
             // When a queue is deleted, no client can observe the order in which its jobs are removed. They are therefore removed
             // as the scan finds them, which keeps the set of jobs awaiting processing small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
-            if (mayProcess && operation.Selection.TryNext(0, out JobSelection.Entry next))
+            if (mayProcess && operation.Selection.TryFirst(out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);
             else if (record.Phase == OperationPhase.Scanning)
                 spent += _scan.Step(operation, filter, share - spent);

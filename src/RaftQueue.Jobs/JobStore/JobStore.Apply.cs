@@ -39,6 +39,9 @@ public sealed partial class JobStore
         ReadOnlySpan<byte> commands = entryBytes[EntryHeader.Size..];
         if (IsFirstEntryAfterRestore(commands))
             ResumeFromBackup();
+        // Ticks work off a backlog in steps that the leader sizes, so that it does not delay every request.
+        if (!HasTimerBacklog)
+            _entry.AllowTimers(JobLimits.TimersPerEntry);
         _readAhead.BeginEntry();
         _readAhead.Tokens(commands);
         FireDue();
@@ -49,6 +52,8 @@ public sealed partial class JobStore
             ApplyCommand(frame);
             // Evict excess finished jobs after every command, because even an enqueue can finish a job immediately.
             _lifecycle.TrimAfterFinish();
+            if (frame.Type != (ushort)CommandType.Tick)
+                _entry.AllowTimers(1 + (frame.Body.Length / JobLimits.CommandBytesPerTimer));
             FireDue();
         }
 
@@ -73,6 +78,7 @@ public sealed partial class JobStore
         Root.AppliedIndex = header.Index.Value;
         Root.AppliedTerm = header.Term.Value;
         Root.LastTimestampMs = _entry.Now;
+        Root.TimersLeft = (ushort)_entry.TimersLeft;
         Root.StateHash = SplitMix64.Mix(SplitMix64.Mix(Root.StateHash ^ StableHash.Hash64(entryBytes)) ^ _entry.Outcome);
         _queues.RemoveWhere(_canRemoveQueue);
         _queues.Flush();
@@ -119,6 +125,7 @@ public sealed partial class JobStore
 
         _entry.MixOutcome(((ulong)code << 16) | frame.Type);
         _entry.Output.Codes.Add(code);
+        _entry.Output.HasRequests |= !isInternal;
         if (type == CommandType.Lease)
             _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
         // If the result was left out to limit the size of this entry's output, report the outcome as unknown. The caller then
@@ -157,7 +164,7 @@ public sealed partial class JobStore
                     && !Root.Delivery.TryExchange(_entry.Index.Value, _entry.Now) => ResultCode.DeliveryPaused,
             CommandType.PauseDelivery => Root.Delivery.Apply(body, _entry.Now),
             CommandType.Settings => ApplySettings(body),
-            CommandType.Tick => ResultCode.Ok,
+            CommandType.Tick => ApplyTick(body),
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.Delivered => _outbox.ApplyDelivered(body),
@@ -236,6 +243,16 @@ public sealed partial class JobStore
     private ResultCode RequestCheckpoint()
     {
         _entry.Output.CheckpointStarted = true;
+        return ResultCode.Ok;
+    }
+
+    private ResultCode ApplyTick(ReadOnlySpan<byte> body)
+    {
+        if (!TickCommand.TryRead(body, out int percent))
+            return ResultCode.InvalidCommand;
+        _entry.AllowTimers(JobLimits.TimersPerEntry * percent / TickCommand.StandardPercent);
+        _entry.RequestStep(percent);
+        _entry.Output.TickPercent = percent;
         return ResultCode.Ok;
     }
 

@@ -111,10 +111,16 @@ public sealed partial class JobStore : IDisposable
     public long NextDueMs => _operations.AnyRunning ? Math.Min(LastTimestampMs, _timers.NextMs) : _timers.NextMs;
 
     /// <summary>
-    /// Whether a tick should be proposed immediately, because timers are still due at <see cref="LastTimestampMs"/> or a purge,
+    /// Whether another tick is needed, because timers are still due at <see cref="LastTimestampMs"/> or a purge,
     /// redrive or bulk change is running.
     /// </summary>
     public bool HasDueWork => NextDueMs <= LastTimestampMs;
+
+    /// <summary>The time of the earliest timer, regardless of running operations.</summary>
+    public long NextTimerMs => _timers.NextMs;
+
+    /// <summary>Whether more timers were due than the last entry was allowed to fire.</summary>
+    public bool HasTimerBacklog => Root.TimersLeft == 0 && _timers.NextMs <= LastTimestampMs;
 
     /// <summary>
     /// The number of job records, including those of removed jobs that are kept only because their unique key is still reserved.

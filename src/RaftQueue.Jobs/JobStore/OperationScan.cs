@@ -35,8 +35,13 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         {
             for (; record.Stage <= OperationStage.Leased; record.Stage++, record.HasPosition = false)
             {
-                if (JobFinder.CanMatch(filter, record.Stage) && TryAdvance(queue, ref record, filter, pointsLeft, out long slot))
+                if (
+                    !JobFinder.CanMatch(filter, record.Stage) || !TryAdvance(queue, ref record, filter, pointsLeft, out long slot)
+                )
+                    continue;
+                if (!MatchesWholeTree(filter, record.Stage))
                     return Inspect(operation, filter, slot);
+                return record.AfterSequence <= record.Through ? Select(operation, record.AfterSequence, slot) : 1;
             }
         }
 
@@ -47,6 +52,14 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         return InspectionPoints;
     }
 
+    /// <summary>
+    /// Returns whether the stage is a tree of scheduled jobs that all match the filter. The tree's entries then identify the
+    /// jobs, and their records need not be read. The caller has checked that the stage can match.
+    /// </summary>
+    private static bool MatchesWholeTree(scoped in JobFilter filter, OperationStage stage) =>
+        stage is OperationStage.Scheduled or OperationStage.Retries
+        && filter is { NeedsContent: false, CreatedAfterMs: null, CreatedBeforeMs: null };
+
     private int Inspect(RunningOperation operation, scoped in JobFilter filter, long slot)
     {
         JobRecord job = _jobs.Load(slot);
@@ -54,8 +67,13 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
             return 1;
         if (filter.NeedsContent && !_jobs.MatchesDetails(filter, job))
             return InspectionPoints;
-        if (!operation.Selection.TryFind(job.Sequence, out _))
-            operation.Selection.Add(new JobSelection.Entry(job.Sequence, slot, IsSelected: true), _state.IsLarge);
+        return Select(operation, job.Sequence, slot);
+    }
+
+    private int Select(RunningOperation operation, ulong sequence, long slot)
+    {
+        if (!operation.Selection.TryFind(sequence, out _))
+            operation.Selection.Add(new JobSelection.Entry(sequence, slot, IsSelected: true), _state.IsLarge);
         return SelectionPoints;
     }
 
@@ -75,7 +93,9 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
             readAhead.RestartScan();
         }
 
-        readAhead.Scan(queue, record, filter, pointsLeft);
+        // A queue deletion removes each job as soon as it is found, so it reads the records in any case.
+        if (record.Type == CommandType.DeleteQueue || !MatchesWholeTree(filter, record.Stage))
+            readAhead.Scan(queue, record, filter, pointsLeft);
         if (!record.Stage.IsInTree())
         {
             slot = record.Cursor;

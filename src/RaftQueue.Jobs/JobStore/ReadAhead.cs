@@ -258,10 +258,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int depth = Math.Min(_pages.PrefetchDepth, maxJobs);
         if (depth < 2)
             return;
-        int count = 0;
-        for (ulong after = 0; count < depth && operation.Selection.TryNext(after, out var next); after = next.Sequence)
-            _upcoming[count++] = new TreeEntry(0, (long)next.Sequence, next.Slot);
-
+        int count = operation.Selection.CopyFirst(_upcoming.AsSpan(0, depth));
         FetchRecords(count);
         foreach (ref readonly TreeEntry selected in _upcoming.AsSpan(0, count))
         {

@@ -32,9 +32,8 @@ public sealed record ReplicatedSettings
     public long MaxOperations { get; init; } = 10_000;
 
     /// <summary>
-    /// The number of jobs that one entry purges, redrives or changes in bulk. Each job may require reading cold pages, which
-    /// delays the rest of the entry. The default, a quarter of the timers that an entry may fire, keeps the delay to a few
-    /// milliseconds.
+    /// The number of jobs that a standard step purges, redrives or changes in bulk. The entry that accepts an operation takes
+    /// such a step, and the leader scales the following ones (see <see cref="Commands.TickCommand"/>).
     /// </summary>
     public int OperationJobsPerEntry { get; init; } = 250;
 

@@ -9,6 +9,8 @@ internal sealed class EntryContext : IDisposable
 {
     private const int MaxReplyBytes = 256 * 1024 * 1024;
 
+    private int _timersAllowed;
+
     public LogIndex Index { get; private set; }
 
     /// <summary>The entry's timestamp in Unix milliseconds. All time-dependent decisions in the entry use this value.</summary>
@@ -18,6 +20,9 @@ internal sealed class EntryContext : IDisposable
 
     /// <summary>The number of timers that may still fire in this entry.</summary>
     public int TimersLeft { get; set; }
+
+    /// <summary>The size of the step that bulk operations take at the end of this entry, or 0 if they do not advance.</summary>
+    public int StepPercent { get; private set; }
 
     /// <summary>
     /// A hash of the outcomes of this log entry's commands. It is mixed into the state hash, which nodes compare to detect
@@ -38,9 +43,20 @@ internal sealed class EntryContext : IDisposable
     public void Begin(LogIndex index, long nowMs, ApplyOutput output)
     {
         (Index, Now, Output) = (index, nowMs, output);
-        TimersLeft = JobLimits.TimersPerEntry;
+        TimersLeft = _timersAllowed = StepPercent = 0;
         Outcome = 0;
     }
+
+    /// <summary>Lets this entry fire more timers, up to a total of <see cref="JobLimits.TimersPerEntry"/>.</summary>
+    public void AllowTimers(int count)
+    {
+        count = Math.Min(count, JobLimits.TimersPerEntry - _timersAllowed);
+        _timersAllowed += count;
+        TimersLeft += count;
+    }
+
+    /// <summary>Makes bulk operations take a step at the end of this entry. Of several requests, the largest applies.</summary>
+    public void RequestStep(int percent) => StepPercent = Math.Max(StepPercent, percent);
 
     /// <summary>Returns the due time for a delay or an absolute time. A time in the past is clamped to now.</summary>
     public long DueTime(long? delayMs, long? runAtMs) => runAtMs is { } runAt ? Math.Max(runAt, Now) : Now + (delayMs ?? 0);

@@ -70,6 +70,9 @@ internal struct RootPage
     /// </summary>
     public long IdempotencyClockOffsetMs;
 
+    /// <summary>The number of further timers that the last entry was allowed to fire.</summary>
+    public ushort TimersLeft;
+
     public static RootPage Create(PageStore pages, ShardId shard)
     {
         Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");

@@ -39,6 +39,7 @@ internal sealed class ShardApply
     private LogIndex _startedCheckpointIndex;
     private bool _warnedAboutKeys;
     private long _longestPause;
+    private StepPace _pace = StepPace.Initial;
 
     public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, ShardState state)
     {
@@ -286,7 +287,9 @@ internal sealed class ShardApply
     private void Apply(LogEntry entry)
     {
         Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order and only once");
+        long begin = _node.Clock.MonotonicMicroseconds;
         Store.Apply(entry.Header, entry.Bytes.Span, _output);
+        UpdatePace(begin);
         if (entry.Membership is { } membership)
             State.Membership = membership;
         foreach (CommandResult result in _output.Results)
@@ -301,6 +304,24 @@ internal sealed class ShardApply
             BeginCheckpoint(entry);
         _output.Clear();
         TrimBuffers();
+    }
+
+    private void UpdatePace(long beginMicroseconds)
+    {
+        if (_output.HasRequests)
+        {
+            _node.ServesRequestsUntilMicroseconds = beginMicroseconds + StepPace.IdleAfterMicroseconds;
+            _pace = _pace.AfterRequest();
+        }
+        else if (_output.TickPercent > 0)
+        {
+            long end = _node.Clock.MonotonicMicroseconds;
+            bool isIdle = end >= _node.ServesRequestsUntilMicroseconds;
+            long waited = beginMicroseconds - Link.TickedAtMicroseconds;
+            _pace = StepPace.After(_output.TickPercent, waited, beginMicroseconds, end, isIdle);
+            if (Store.HasDueWork && Link.View is { Leader: { IsNone: false } leader } && leader != _node.Self)
+                NodeMessageCodec.Send(_node, leader, Shard, NodeMessageKind.StepApplied, (ulong)Store.AppliedIndex.Value);
+        }
     }
 
     /// <summary>Releases large buffers, because the shard's next entry or read may be a long time away.</summary>
@@ -428,7 +449,7 @@ internal sealed class ShardApply
             Store.AppliedIndex,
             Store.StateHash,
             State.Pages.Counters,
-            Store.NextDueMs,
+            Store.NextTimerMs,
             Store.HasDueWork,
             Store.Settings != _node.Options.Settings,
             _checkpointIndex,
@@ -440,11 +461,13 @@ internal sealed class ShardApply
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
             StartedCheckpointIndex = _startedCheckpointIndex,
+            Pace = _pace,
+            HasTimerBacklog = Store.HasTimerBacklog,
         };
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed or the
         // leader already has work to do.
-        if (Store.NextDueMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages)
+        if (Store.NextTimerMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages)
             Replica?.Loop.Handle?.Wake();
     }
 }

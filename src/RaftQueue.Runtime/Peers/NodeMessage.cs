@@ -57,6 +57,9 @@ internal static class NodeMessage
             case (NodeMessageKind.WaitingReply, [var number, ..]):
                 loop.Waiting.OnResponse(number, payload[WaitingHeaderBytes..]);
                 break;
+            case (NodeMessageKind.StepApplied, [<= long.MaxValue and var index]):
+                shard.FollowerSteps.Applied(peer, new LogIndex((long)index), nowMicroseconds);
+                break;
             default:
                 HandleChange(loop, peer, shard, kind, numbers, payload.Span, nowMicroseconds);
                 break;

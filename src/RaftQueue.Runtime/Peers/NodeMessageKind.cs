@@ -74,4 +74,7 @@ internal enum NodeMessageKind : byte
     /// From the leader to a non-member. Payload: the index i64 of the committed membership that does not list the receiver.
     /// </summary>
     Removed = 16,
+
+    /// <summary>To the leader: the sender applied a step of background work, and more remains. Payload: index i64.</summary>
+    StepApplied = 17,
 }

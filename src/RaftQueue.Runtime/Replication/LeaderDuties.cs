@@ -37,7 +37,6 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     private LogIndex _tickIndex;
     private LogIndex _settingsIndex;
     private LogIndex _checkpointIndex;
-    private long _tickedAt;
     private long _correctedAt;
     private long _checkpointAt;
     private long _workSeenAt;
@@ -75,13 +74,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         if (!replica.Raft.LeaderReady || replica.LacksState)
             return;
         ShardLink link = replica.Link;
-        if (_tickIndex <= link.AppliedIndex && TickIsDue(link, nowMicroseconds))
-        {
-            _tickedAt = nowMicroseconds;
-            _tickIndex = replica.Raft.LastIndex.Next;
-            replica.Proposals.AddOwn(CommandType.Tick, CommandBodies.Empty);
-        }
-
+        AppliedView applied = link.Applied;
+        if (_tickIndex <= applied.Index && TickIsDue(applied, nowMicroseconds))
+            Tick(applied, nowMicroseconds);
         _schedules.Run(nowMicroseconds);
         _outbox.Run(nowMicroseconds);
         if (link.Applied.SettingsDiffer && _settingsIndex <= link.AppliedIndex)
@@ -103,8 +98,13 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
     {
         if (!replica.Raft.LeaderReady || _tickIndex > replica.Link.AppliedIndex)
             return long.MaxValue;
-        long due = replica.Clock.MonotonicMicrosecondsAt(replica.Link.NextDueMs);
-        return Math.Max(due, replica.Link.Applied.HasDueWork ? nowMicroseconds : _tickedAt + TickSpacingMicroseconds);
+        AppliedView applied = replica.Link.Applied;
+        long timersAt = Math.Max(replica.Clock.MonotonicMicrosecondsAt(applied.NextDueMs), NextTimerTickAt);
+        if (!applied.HasDueWork)
+            return timersAt;
+        return replica.Proposals.CanProposeAlone
+            ? Math.Max(nowMicroseconds, Math.Min(timersAt, NextStepAt(applied)))
+            : long.MaxValue;
     }
 
     /// <summary>Checks whether this node should remain the leader. Called periodically while it leads.</summary>
@@ -164,9 +164,35 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         replica.Raft.TransferLeadership(NodeId.None, nowMs);
     }
 
-    private bool TickIsDue(ShardLink link, long nowMicroseconds) =>
-        link.Applied.HasDueWork
-        || (link.NextDueMs <= replica.NextStampMs() && nowMicroseconds - _tickedAt >= TickSpacingMicroseconds);
+    private long NextTimerTickAt => replica.Link.TickedAtMicroseconds + TickSpacingMicroseconds;
+
+    /// <summary>Returns when unfinished background work continues. Overdue timers do not wait, because jobs are late.</summary>
+    private long NextStepAt(AppliedView applied) =>
+        applied.HasTimerBacklog ? 0 : Math.Max(applied.Pace.NotBeforeMicroseconds, replica.FollowerSteps.WaitUntilMicroseconds);
+
+    private bool TickIsDue(AppliedView applied, long nowMicroseconds)
+    {
+        bool hasDueTimer = applied.NextDueMs <= replica.NextStampMs() && nowMicroseconds >= NextTimerTickAt;
+        if (!applied.HasDueWork)
+            return hasDueTimer;
+        return (hasDueTimer || nowMicroseconds >= NextStepAt(applied)) && replica.Proposals.CanProposeAlone;
+    }
+
+    /// <summary>Proposes the next step of unfinished background work, or a tick for the timers that have become due.</summary>
+    private void Tick(AppliedView applied, long nowMicroseconds)
+    {
+        replica.Link.TickedAtMicroseconds = nowMicroseconds;
+        _tickIndex = replica.Raft.LastIndex.Next;
+        if (applied.HasDueWork)
+        {
+            replica.FollowerSteps.Proposed(_tickIndex, nowMicroseconds);
+            replica.Proposals.ProposeAlone(CommandType.Tick, CommandBodies.Tick(applied.Pace.Percent), nowMicroseconds);
+        }
+        else
+        {
+            replica.Proposals.AddOwn(CommandType.Tick, CommandBodies.Empty);
+        }
+    }
 
     private bool CheckpointIsDue(long nowMicroseconds)
     {

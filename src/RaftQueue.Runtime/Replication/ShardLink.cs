@@ -38,6 +38,13 @@ internal sealed class ShardLink
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The monotonic time at which this node last proposed a tick. Written by the replica loop.</summary>
+    public long TickedAtMicroseconds
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The shard's consensus status. Written by the replica loop.</summary>
     public ShardView View
     {
@@ -86,7 +93,7 @@ internal sealed class ShardLink
 /// <param name="StateHash">The state hash at that index.</param>
 /// <param name="Pages">The counters of the state's pages.</param>
 /// <param name="NextDueMs">When the earliest timer is due, in Unix milliseconds of cluster time.</param>
-/// <param name="HasDueWork">Whether the last tick reached its work limit and more work is already due.</param>
+/// <param name="HasDueWork">Whether a bulk operation is running or timers are already due.</param>
 /// <param name="SettingsDiffer">
 /// Whether the replicated settings differ from this node's, which it then proposes as the leader.
 /// </param>
@@ -118,4 +125,10 @@ internal sealed record AppliedView(
     /// node skipped that checkpoint.
     /// </summary>
     public LogIndex StartedCheckpointIndex { get; init; }
+
+    /// <summary>How the leader proposes the next step while <see cref="HasDueWork"/> is true.</summary>
+    public StepPace Pace { get; init; }
+
+    /// <inheritdoc cref="Jobs.JobStore.HasTimerBacklog"/>
+    public bool HasTimerBacklog { get; init; }
 }

@@ -85,6 +85,8 @@ internal sealed class ShardReplica
 
     public Proposals Proposals { get; }
 
+    public FollowerSteps FollowerSteps { get; } = new();
+
     /// <summary>
     /// Whether the local state is in doubt: its hash differs from a voter's, and no majority is known to agree with it (see
     /// <see cref="StateHashWatch"/>). Such a node serves no requests. As the leader, it still replicates the log, so that the

@@ -48,8 +48,26 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// Adds a command that the leader generates itself, for example to fire due timers, request a checkpoint or replicate its
     /// settings.
     /// </summary>
-    public void AddOwn(CommandType type, ReadOnlyMemory<byte> body) =>
-        Add(new WaitingCommand(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null));
+    public void AddOwn(CommandType type, ReadOnlyMemory<byte> body) => Add(Own(type, body));
+
+    /// <summary>
+    /// Whether <see cref="ProposeAlone"/> may be called. It must not overtake a command from <see cref="AddOwn"/>, whose sender
+    /// expects that command at the next log index.
+    /// </summary>
+    public bool CanProposeAlone => replica.Raft.AcceptsCommands && !_waiting.Exists(static command => command.IsOwn);
+
+    /// <summary>
+    /// Immediately proposes one of the leader's own commands in a separate entry, ahead of the waiting commands. A full wait list
+    /// therefore cannot starve it, and the time to apply the entry is the cost of this command alone.
+    /// </summary>
+    public void ProposeAlone(CommandType type, ReadOnlyMemory<byte> body, long nowMicroseconds)
+    {
+        RaftNode raft = replica.Raft;
+        List<WaitingCommand> alone = [Own(type, body)];
+        LogEntry entry = EntryBuilder.Build(replica.Shard, raft.Term, raft.LastIndex.Next, replica.NextStampMs(), alone, 0, 1);
+        ProposeResult result = raft.Propose(entry, nowMicroseconds / 1000);
+        Invariant.That(result == ProposeResult.Accepted, "a leader that accepts commands appends the entry");
+    }
 
     /// <summary>Queues the command of a waiting lease request to be proposed, now that the request can be granted.</summary>
     public void Add(LeaseWaiter lease) =>
@@ -197,6 +215,9 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         }
     }
 
+    private WaitingCommand Own(CommandType type, ReadOnlyMemory<byte> body) =>
+        new(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null) { IsOwn = true };
+
     private void Add(in WaitingCommand command)
     {
         _waiting.Add(command);
@@ -221,6 +242,9 @@ internal readonly record struct WaitingCommand(
     /// buffer, and the log entry can be built in the buffer without a copy.
     /// </summary>
     public bool IsAlone { get; init; }
+
+    /// <summary>Whether the leader generated the command itself.</summary>
+    public bool IsOwn { get; init; }
 
     public int Size => CommandFrame.HeaderSize + Body.Length;
 }

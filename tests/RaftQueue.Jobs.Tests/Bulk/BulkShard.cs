@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.Tests.Bulk;
 internal static class BulkShard
 {
     /// <summary>
-    /// Creates shard 0 of a two-shard cluster. Bulk operations change only <paramref name="jobsPerEntry"/> jobs per log entry, so
+    /// Creates shard 0 of a two-shard cluster. Bulk operations change only <paramref name="jobsPerEntry"/> jobs per tick, so
     /// that they span many entries.
     /// </summary>
     public static Shard Create(int jobsPerEntry)

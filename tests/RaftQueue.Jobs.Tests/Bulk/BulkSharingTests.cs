@@ -23,6 +23,7 @@ public sealed class BulkSharingTests : IDisposable
         OperationId purge = _shard.Begin(CommandType.Purge, "large");
         OperationId cancel = _shard.Begin(BulkAction.Cancel, new ModelFilter { Queue = "small" });
         Assert.Empty(_shard.Lease("small", 100));
+        _shard.Advance(0);
         Assert.Equal("done 100/100/0", _shard.Replica.Operation(cancel));
         Assert.False(_shard.IsDone(purge));
         _shard.FinishOperations();
@@ -81,7 +82,11 @@ public sealed class BulkSharingTests : IDisposable
         shard.EnqueueMany("q", 10, new PlainJob { DelayMs = 1_000 });
         OperationId purge = shard.Begin(CommandType.Purge, "q");
         for (int entry = 0; entry < 20; entry++)
+        {
             shard.EnqueueMany("q", 100, new PlainJob { DelayMs = 2_000 });
+            shard.Advance(0);
+        }
+
         Assert.Equal("done 10/10/0", shard.Replica.Operation(purge));
     }
 

@@ -43,7 +43,11 @@ public sealed class OperationTests : IDisposable
         OperationId purge = Begin(CommandType.Purge);
         PlainJob[] many = [.. Enumerable.Range(0, 6_000).Select(_ => new PlainJob())];
         for (int i = 0; i < 10; i++)
+        {
             _shard.Enqueue("q", many);
+            _shard.Advance(0);
+        }
+
         Assert.Equal("done 1000/1000/0", _shard.Replica.Operation(purge));
         Assert.Equal(60_000, _shard.Store.LeasableCount("q"u8));
     }

@@ -70,14 +70,21 @@ public sealed class PrefetchTests : IDisposable
     [Fact]
     public void JobsToPurgeArePrefetched()
     {
-        EvictAllPages();
         _shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        AssertPrefetched(minPages: Jobs / 100);
         while (_shard.Store.JobCount == Jobs)
             _shard.Advance(0);
         EvictAllPages();
         _shard.Advance(0);
         AssertPrefetched(minPages: 50);
+    }
+
+    [Fact]
+    public void APurgeSelectsScheduledJobsWithoutReadingThem()
+    {
+        long before = _shard.Store.ProgressCounter;
+        _shard.Run(CommandType.Purge, Bodies.Operation("q"));
+        _shard.Advance(0);
+        Assert.Equal(before, _shard.Store.ProgressCounter);
     }
 
     /// <summary>The cost of purging a small, scattered queue must not depend on the size of the shard.</summary>
@@ -101,8 +108,9 @@ public sealed class PrefetchTests : IDisposable
     public void JobsOfABulkChangeArePrefetched()
     {
         EvictAllPages();
-        _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, new ModelFilter { Queue = "q" }));
-        AssertPrefetched(minPages: 5);
+        var filter = new ModelFilter { Queue = "q", CreatedBefore = _shard.Now + 1 };
+        _shard.Run(CommandType.Bulk, Bodies.Bulk(BulkAction.Cancel, filter));
+        AssertPrefetched(minPages: Jobs / 100);
     }
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed partial class ModelRun
         var ids = new List<JobId>();
         string actual = ResultText.Of(pending.Command.Type, pending.Single, result, ids, _tokens);
         string expected = pending.Expected();
-        _model.FireDueTimers();
+        _model.EndCommand(pending.Command.Type, pending.Command.Body);
         _timeline.Add($"{_now} {pending.Command.Type}: {expected}");
         Assert.Equal(expected, actual);
         foreach (JobId id in ids)
@@ -77,7 +77,7 @@ public sealed partial class ModelRun
             DrainShardMessages();
         }
 
-        BulkChecker.CheckOrderAndPace(_model.AllOperations, _index, queueCount: QueueNames.Length);
+        BulkChecker.CheckOrderAndPace(_model.AllOperations, queueCount: QueueNames.Length);
         Assert.Equal(long.MaxValue, _local.Store.NextDueMs);
         Assert.Equal(0, _local.Store.JobCount);
         using var fresh = new Replica();

@@ -128,7 +128,8 @@ public sealed partial class ModelRun : IDisposable
             25 or 26 => Move,
             27 => ReceiveFromOtherShard,
             28 when _hasLimits => PutLimit,
-            _ => _ => Add(CommandType.Tick, Bodies.Empty(), () => ResultText.Head(ResultCode.Ok, false, _index)),
+            _ => choices =>
+                Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
         run(new Choices(step.Seed));
     }

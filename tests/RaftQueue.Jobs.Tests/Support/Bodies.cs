@@ -273,6 +273,8 @@ public static class Bodies
     public static byte[] Settings(ReplicatedSettings settings) =>
         Command.Encode((in MessagePackWriter writer) => SettingsCommand.Write(writer, settings));
 
+    public static byte[] Tick(int percent) => Command.Encode((in MessagePackWriter writer) => TickCommand.Write(writer, percent));
+
     public static byte[] Empty() => Command.Encode((in MessagePackWriter writer) => EmptyCommand.Write(writer));
 
     private delegate void ItemWriter(LeaseToken token, in MessagePackWriter writer);

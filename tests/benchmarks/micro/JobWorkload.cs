@@ -65,6 +65,19 @@ internal sealed class JobWorkload : IDisposable
         return Seal(CommandType.Ack);
     }
 
+    public byte[] Purge()
+    {
+        QueueCommand.Write(new MessagePackWriter(_body), default, "scheduled"u8);
+        return Seal(CommandType.Purge);
+    }
+
+    /// <summary>Advances background work by one step of the standard size.</summary>
+    public byte[] Tick()
+    {
+        EmptyCommand.Write(new MessagePackWriter(_body));
+        return Seal(CommandType.Tick);
+    }
+
     public void Apply(JobStore jobs, byte[] entry)
     {
         Invariant.That(EntryHeader.TryRead(entry, out EntryHeader header), "the entry has a header");

@@ -6,6 +6,7 @@ using RaftQueue.Benchmarks;
 // Measures the state of one shard on a real disk, without log and network:
 //   dotnet run -c Release --project tests/benchmarks/micro -- state DIR JOBS BUDGET_MIB
 //   dotnet run -c Release --project tests/benchmarks/micro -- freeze DIR PAGES BUDGET_MIB
+//   dotnet run -c Release --project tests/benchmarks/micro -- purge DIR JOBS BUDGET_MIB
 // Measures the bytes of pages per scheduled and per rescheduled job, in memory:
 //   dotnet run -c Release --project tests/benchmarks/micro -- size [JOBS]
 if (args is ["size"] or ["size", _])
@@ -22,7 +23,7 @@ if (args is ["client", var servers])
 
 if (args is not [var what, var directory, var count, var budget])
 {
-    Console.Error.WriteLine("usage: client SERVERS, size [JOBS], or state|freeze DIRECTORY COUNT BUDGET_MIB");
+    Console.Error.WriteLine("usage: client SERVERS, size [JOBS], or state|freeze|purge DIRECTORY COUNT BUDGET_MIB");
     return 2;
 }
 
@@ -30,6 +31,8 @@ long number = long.Parse(count, CultureInfo.InvariantCulture);
 int pages = int.Parse(budget, CultureInfo.InvariantCulture) * 256;
 if (what == "freeze")
     FreezeBenchmark.Run(directory, (int)number, pages);
+else if (what == "purge")
+    StateBenchmark.RunPurge(directory, number, pages);
 else
     StateBenchmark.Run(directory, number, pages);
 return 0;

@@ -67,6 +67,17 @@ internal sealed class StateBenchmark : IDisposable
         Meter.Report($"peak memory {Meter.PeakMiB} MiB");
     }
 
+    /// <summary>Measures the work of purging all jobs, separately for selecting and for deleting them.</summary>
+    public static void RunPurge(string directory, long jobs, int residentPages)
+    {
+        using var benchmark = new StateBenchmark(directory, residentPages);
+        benchmark.Fill(jobs);
+        benchmark.Reopen();
+        benchmark.Apply(benchmark._workload.Purge());
+        benchmark.TickWhile("selected", jobs, () => benchmark._jobs.JobCount == jobs);
+        benchmark.TickWhile("deleted", jobs, () => benchmark._jobs.HasDueWork);
+    }
+
     public void Dispose()
     {
         _writing?.Join();
@@ -188,6 +199,19 @@ internal sealed class StateBenchmark : IDisposable
                     + $"{cold / thousands:F0} cold pages per thousand"
             );
         }
+    }
+
+    private void TickWhile(string verb, long jobs, Func<bool> condition)
+    {
+        (long steps, PageCounters before, double begin) = (0, _pages.Counters, ThreadTime.Ms);
+        for (; condition(); steps++)
+            Apply(_workload.Tick());
+        PageCounters after = _pages.Counters;
+        Meter.Report(
+            $"{jobs} jobs {verb} in {steps} standard steps; per job {(ThreadTime.Ms - begin) * 1000 / jobs:F2} us "
+                + $"thread CPU, {(double)(after.ColdReads - before.ColdReads) / jobs:F2} pages read, "
+                + $"{(double)(after.EvictionWrites - before.EvictionWrites) / jobs:F2} pages written"
+        );
     }
 
     private int Apply(byte[] entry)

@@ -3,15 +3,22 @@ using RaftQueue.Scale;
 
 // Fills a three-process cluster with scheduled jobs and measures memory, latency, restart time and node replacement. Usage:
 //   RaftQueue.Scale RAFTQUEUE DIRECTORY [--jobs N] [--few N] [--budget MiB] [--rate N] [--seconds N]
-//     [--same-second N] [--port N] [--samples]
+//     [--same-second N] [--port N] [--samples] [--purge]
 var options = new ScaleOptions(args);
 var verdict = new Verdict();
 try
 {
-    if (options.FewJobs < options.Jobs)
-        ScaleRun.Few(options, verdict);
-    ScaleRun.Large(options, verdict);
-    ScaleRun.Many(options, verdict);
+    if (options.PurgeOnly)
+    {
+        PurgeRun.Run(options, verdict);
+    }
+    else
+    {
+        if (options.FewJobs < options.Jobs)
+            ScaleRun.Few(options, verdict);
+        ScaleRun.Large(options, verdict);
+        ScaleRun.Many(options, verdict);
+    }
 }
 catch (IOException exception)
 {

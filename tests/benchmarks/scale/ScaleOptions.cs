@@ -14,7 +14,8 @@ internal sealed class ScaleOptions
         Directory = Path.GetFullPath(arguments[1]);
         Jobs = Number("--jobs", 1_000_000);
         FewJobs = Math.Min(Jobs, Number("--few", 100_000));
-        BudgetMiB = Number("--budget", 1024);
+        PurgeOnly = Array.IndexOf(arguments, "--purge") >= 0;
+        BudgetMiB = Number("--budget", PurgeOnly ? 16 : 1024);
         Rate = Number("--rate", 10_000);
         Seconds = Number("--seconds", 60);
         SameSecond = Number("--same-second", 1_000_000);
@@ -31,6 +32,9 @@ internal sealed class ScaleOptions
 
     /// <summary>Gets the number of scheduled jobs in the small baseline cluster.</summary>
     public long FewJobs { get; }
+
+    /// <summary>Gets whether only the latency of enqueues during a purge is measured.</summary>
+    public bool PurgeOnly { get; }
 
     public long BudgetMiB { get; }
 

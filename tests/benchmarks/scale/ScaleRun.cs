@@ -69,7 +69,7 @@ internal sealed class ScaleRun
         run.Purge();
     }
 
-    private static Cluster Start(ScaleOptions options, string name)
+    public static Cluster Start(ScaleOptions options, string name)
     {
         var cluster = new Cluster(
             options.Program,

@@ -6,6 +6,8 @@
 #
 # Options: --jobs N (1000000), --few N (100000), --budget MiB (1024), --rate N (10000), --seconds N (60),
 # --same-second N (1000000; 0 skips that part), --port N.
+# --purge runs only a one-minute measurement: with state five times the budget (16 MiB by default), it checks that a purge raises
+# the p99 of enqueues into another queue at most five times. It needs a quiet machine.
 # --compare N first measures the size of N such jobs in Redis and PostgreSQL (compare.sh; needs redis-server and postgresql).
 # --keep DIR saves the output, the nodes' logs and one sample of GET /v1/cluster per second (many/clusterN.jsonl), but no data.
 # In CI, the default is a short run. Ends with "N passed, N failed".
@@ -27,7 +29,7 @@ if [ -n "$keep" ]; then
   mkdir -p "$keep"
   work="$(cd "$keep" && pwd)"
   options+=(--samples)
-  trap 'rm -rf "$work"/{few,large,many}/node? "$work"/build "$work"/program' EXIT
+  trap 'rm -rf "$work"/{few,large,many,purge}/node? "$work"/build "$work"/program' EXIT
   exec > >(tee "$work/output.txt")
 else
   work="$(mktemp -d)"

@@ -44,6 +44,9 @@ public sealed class ModelOperation
     /// <summary>The largest number of operations that ran at the same time as this one, itself included.</summary>
     public int MaxConcurrent { get; set; }
 
+    /// <summary>The number of ticks that were applied before the operation was done.</summary>
+    public long Ticks { get; set; }
+
     /// <summary>The jobs that matched when the operation was accepted.</summary>
     public List<ModelJob> Selected { get; } = [];
 

@@ -15,14 +15,31 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     private readonly LsmTree _tree = new(pages, headerPage, 0);
 
     /// <summary>Finds the entry for a job. Returns false if there is none.</summary>
-    public bool TryFind(ulong sequence, out Entry entry) =>
-        TryNext(new TreeEntry(0, (long)sequence << 1, 0), out entry) && entry.Sequence == sequence;
+    public bool TryFind(ulong sequence, out Entry entry)
+    {
+        bool isFound = _tree.TryNext(new TreeEntry(0, (long)sequence << 1, 0), out TreeEntry key);
+        entry = EntryOf(key);
+        return isFound && entry.Sequence == sequence;
+    }
+
+    /// <summary>Finds the entry of the oldest job. Returns false if there is none.</summary>
+    public bool TryFirst(out Entry entry)
+    {
+        bool isFound = _tree.TryFirst(out TreeEntry key);
+        entry = EntryOf(key);
+        return isFound;
+    }
 
     /// <summary>
-    /// Finds the entry of the oldest job after <paramref name="sequence"/>, which is 0 to start at the first. Returns false if
-    /// there is none.
+    /// Copies the sequences and slots of the oldest jobs, as many as fit but at most 256, and returns their number.
     /// </summary>
-    public bool TryNext(ulong sequence, out Entry entry) => TryNext(new TreeEntry(0, (long)(sequence + 1) << 1, 0), out entry);
+    public int CopyFirst(Span<TreeEntry> into)
+    {
+        int count = _tree.CopyThrough(0, into);
+        foreach (ref TreeEntry key in into[..count])
+            key = new TreeEntry(0, (long)EntryOf(key).Sequence, key.Value);
+        return count;
+    }
 
     /// <summary>
     /// Adds an entry for a job that does not have one yet. <paramref name="isLarge"/> indicates that the shard's state is large
@@ -35,12 +52,7 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     private static TreeEntry KeyOf(in Entry entry) =>
         new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
 
-    private bool TryNext(in TreeEntry after, out Entry entry)
-    {
-        bool isFound = _tree.TryNext(after, out TreeEntry key);
-        entry = new Entry((ulong)key.Sequence >> 1, key.Value, (key.Sequence & 1) != 0);
-        return isFound;
-    }
+    private static Entry EntryOf(in TreeEntry key) => new((ulong)key.Sequence >> 1, key.Value, (key.Sequence & 1) != 0);
 
     /// <summary>
     /// A job that a bulk operation's scan has recorded. <c>IsSelected</c> indicates whether the operation must process the job.

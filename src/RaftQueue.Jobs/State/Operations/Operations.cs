@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
@@ -12,8 +13,7 @@ namespace RaftQueue.Jobs.State;
 /// <remarks>
 /// An operation applies to the jobs that matched when it was accepted. Its scan spans many entries, during which jobs change and
 /// move past the cursor, so every job is evaluated before its first change (<see cref="BeforeChange"/>). A job without an entry
-/// in
-/// the selection is therefore unchanged since the operation was accepted.
+/// in the selection is therefore unchanged since the operation was accepted.
 /// </remarks>
 internal sealed class Operations
 {
@@ -54,7 +54,8 @@ internal sealed class Operations
 
     public bool AnyRunning => _running.Count > 0;
 
-    public int RunningCount => _running.Count;
+    /// <summary>The running operations in round-robin order. Valid until one is added, takes a turn or ends.</summary>
+    public ReadOnlySpan<RunningOperation> Running => CollectionsMarshal.AsSpan(_running);
 
     /// <summary>Whether no further operation can be accepted, because too many are running or retained.</summary>
     public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;

@@ -1,0 +1,34 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>
+/// Performs one step of background work, which consists of bulk operations and overdue timers: <c>[ percent? ]</c>. The leader
+/// chooses the size of the step, and the log records it, so all nodes do the same amount of work.
+/// </summary>
+public static class TickCommand
+{
+    /// <summary>
+    /// The size of a standard step: <see cref="ReplicatedSettings.OperationJobsPerEntry"/> jobs and
+    /// <see cref="JobLimits.TimersPerEntry"/> timers. It applies if the command has no size.
+    /// </summary>
+    public const int StandardPercent = 100;
+
+    public const int MinPercent = 1;
+    public const int MaxPercent = 400;
+
+    public static void Write(in MessagePackWriter writer, int percent)
+    {
+        writer.WriteArrayHeader(1);
+        writer.WriteInt64(percent);
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> body, out int percent)
+    {
+        percent = StandardPercent;
+        var reader = new MessagePackReader(body);
+        return reader.TryReadArrayHeader(out int count)
+            && (count == 0 || reader.TryReadInt32(out percent))
+            && percent is >= MinPercent and <= MaxPercent;
+    }
+}

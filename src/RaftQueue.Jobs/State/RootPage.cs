@@ -29,7 +29,7 @@ internal struct RootPage
     public const int LimitUsesHeader = 1536;
     public const int ReceiptsHeader = 2048;
 
-    private const ulong Magic = 0x38_73_62_6f_4a_51_52; // "RQJobs8"
+    private const ulong Magic = 0x39_73_62_6f_4a_51_52; // "RQJobs9"
     private const int SettingsField = 128;
 
     private ulong _magic;

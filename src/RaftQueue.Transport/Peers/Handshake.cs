@@ -10,7 +10,7 @@ namespace RaftQueue.Transport;
 public sealed record Handshake : IControlMessage<Handshake>
 {
     /// <summary>The protocol version of this build.</summary>
-    public const ushort CurrentProtocolVersion = 2;
+    public const ushort CurrentProtocolVersion = 3;
 
     /// <summary>The maximum size of each string field.</summary>
     public const int MaxTextBytes = 1_000;

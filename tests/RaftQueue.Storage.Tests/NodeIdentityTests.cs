@@ -154,13 +154,13 @@ public sealed class NodeIdentityTests
             using IDiskFile file = disk.Open($"/node/{name}", create: false);
             string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
             text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
-                .Replace("directory-9", "directory-1", StringComparison.Ordinal);
+                .Replace("directory-9", "directory-0", StringComparison.Ordinal);
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 
-        Assert.Contains("'raftqueue-directory-9'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
+        Assert.Contains("'raftqueue-directory-0'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
         CheckReport report = StorageCheck.Check(disk, "/node", _ => { });
-        Assert.Contains("'raftqueue-directory-9'", Assert.Single(report.Problems), StringComparison.Ordinal);
+        Assert.Contains("'raftqueue-directory-0'", Assert.Single(report.Problems), StringComparison.Ordinal);
         Assert.Empty(report.Logs);
     }
 

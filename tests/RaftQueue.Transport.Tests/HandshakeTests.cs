@@ -16,7 +16,7 @@ public sealed class HandshakeTests
         { "EntryFormat", EntryHeader.CurrentFormat.ToString(), "7" },
         { "ApplyLevel", EntryHeader.CurrentApplyLevel.ToString(), "7" },
         { "CheckpointFormat", "1", "7" },
-        { "ProtocolVersion", "2", "7" },
+        { "ProtocolVersion", "3", "7" },
     };
 
     internal static Handshake Change(Handshake handshake, string setting) =>

@@ -22,10 +22,8 @@ build_programs() {
     dotnet publish "$scratch/source/src/RaftQueue" -c Release -v q -nologo -o "$scratch/earlier"
   fi || return 1
   # The same workload is compiled against each commit's client.
-  mkdir -p "$scratch/source/tests/benchmarks" && git ls-files -z tests/benchmarks/{lifecycle,micro} |
-    xargs -0 cp --parents -t "$scratch/source" || return 1
-  CI='' dotnet publish "$scratch/source/tests/benchmarks/lifecycle" -c Release -v q -nologo -p:RunAnalyzers=false \
-    -o "$scratch/earlier-client" &&
+  dotnet publish tests/benchmarks/lifecycle -c Release -v q -nologo -o "$scratch/earlier-client" \
+    --artifacts-path "$scratch/artifacts" -p:ClientProject="$scratch/source/src/RaftQueue.Client/RaftQueue.Client.csproj" &&
     dotnet publish tests/benchmarks/lifecycle -c Release -v q -nologo -o "$scratch/current-client" &&
     dotnet publish tests/benchmarks/micro -c Release -v q -nologo -o "$scratch/micro" &&
     tests/scripts/publish.sh "$scratch/current"

@@ -28,7 +28,8 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     /// </summary>
     public uint[] Owners { get; } = new uint[pages];
 
-    public byte[] Bytes { get; } = new byte[pages * PageStore.PageSize];
+    /// <summary>The page copies. They are allocated on first use, because a state that fits in memory needs none.</summary>
+    public byte[] Bytes => field ??= new byte[pages * PageStore.PageSize];
 
     /// <summary>The file location of each page. Only the first <see cref="AssignedCount"/> are valid.</summary>
     public TableEntry[] Locations { get; } = new TableEntry[pages];

@@ -171,6 +171,24 @@ public sealed class SharedRequestTests
         Assert.Equal(Enumerable.Range(0, 10).Select(i => $"job{i}"), (await Task.WhenAll(calls)).Select(job => job.Id));
     }
 
+    /// <summary>The first attempt may still be applied, so sending its jobs under new keys could enqueue them twice.</summary>
+    [Fact]
+    public async Task ABatchWithAnUnknownOutcomeIsNotSplit()
+    {
+        int attempts = 0;
+        var gate = new Gate(request =>
+            CountJobs(request) == 1 ? null
+            : ++attempts == 1 ? FakeServers.Problem(504, "outcome_unknown")
+            : FakeServers.Problem(429, "queue_full")
+        );
+        using RaftQueueClient client = gate.Client;
+        Task<EnqueuedJob>[] calls = [.. Enumerable.Range(0, 5).Select(i => client.EnqueueAsync("q", $"job{i}"))];
+        gate.Open();
+        foreach (Task<EnqueuedJob> call in calls[1..])
+            Assert.True((await Assert.ThrowsAsync<RaftQueueException>(() => call)).IsOutcomeUnknown);
+        Assert.Equal(2, gate.Requests.Select(request => request.Key).Distinct().Count()); // the first call, and the batch
+    }
+
     [Fact]
     public async Task ADuplicateOfAUniqueJobSucceedsAlthoughTheQueueIsFull()
     {

@@ -148,7 +148,7 @@ internal sealed class ApiClient : IDisposable
             bool wasConnected = exception switch
             {
                 // HttpClient does not wrap the SocketException of a connection that is reset right after it was accepted.
-                SocketException => false,
+                SocketException => request.WasSent,
                 OperationCanceledException => request.WasSent || request.Body is null,
                 HttpRequestException http => http.HttpRequestError
                     is not (

@@ -104,11 +104,12 @@ internal sealed class RequestBatcher<TItem, TResult>(
 
     /// <summary>
     /// Whether the server may accept part of a batch that it rejected. This includes a full queue, which accepts the jobs that
-    /// still fit and any duplicates of unique jobs.
+    /// still fit and any duplicates of unique jobs. A batch that may have been applied is never split, because its parts
+    /// would be sent with new idempotency keys.
     /// </summary>
     private static bool DependsOnContent(RaftQueueException exception) =>
-        exception.Code == "queue_full"
-        || exception is { IsOutcomeUnknown: false, Status: (>= 400 and < 500 and not (401 or 403 or 429)) or 501 };
+        !exception.IsOutcomeUnknown
+        && (exception.Code == "queue_full" || exception.Status is (>= 400 and < 500 and not (401 or 403 or 429)) or 501);
 
     /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>
     private List<Caller> Take()

@@ -97,7 +97,7 @@ internal sealed class ShardApply
     public bool LacksState => Store.AppliedIndex < HeldUpTo || Store.AppliedIndex == LogIndex.Zero;
 
     /// <summary>The output buffer for reads, which run one at a time.</summary>
-    public PooledBuffer ReadBuffer { get; } = new(64 * 1024);
+    public PooledBuffer ReadBuffer { get; } = new();
 
     /// <summary>This shard's counterpart on the replica loop. Set while the node is constructed.</summary>
     public ShardReplica Replica { get; set; } = null!;

@@ -14,7 +14,7 @@ internal sealed class PeerOutbox(NodeShared node)
     private const long MaxFrameEntryBytes = 1024 * 1024;
 
     private readonly Dictionary<NodeId, Lanes> _peers = [];
-    private readonly PooledBuffer _buffer = new(64 * 1024);
+    private readonly PooledBuffer _buffer = new();
 
     public void Add(Message message)
     {

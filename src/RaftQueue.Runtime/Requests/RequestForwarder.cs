@@ -13,7 +13,7 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
     private const int KeptBytes = 256 * 1024;
 
     private readonly List<PendingRequest> _requests = [];
-    private readonly PooledBuffer _buffer = new(64 * 1024);
+    private readonly PooledBuffer _buffer = new();
 
     public void Add(PendingRequest request) => _requests.Add(request);
 

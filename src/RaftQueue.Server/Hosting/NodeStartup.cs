@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
@@ -33,7 +34,7 @@ internal static class NodeStartup
             new SystemRandomSource(),
             new NodeLog(logger),
             transfers => Connect(options, transfers, failed),
-            WarmsUpJit: true
+            WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled
         );
         return Node.Start(ToNodeOptions(options), environment);
     }

@@ -79,6 +79,31 @@ public sealed class BackgroundWorkTests : IDisposable
     }
 
     [Fact]
+    public void ADistantFollowerDoesNotSlowAPurgeDown()
+    {
+        const int DelayMs = 80;
+        NodeId distant = _cluster.Nodes.Find(node => node != _leader)!.Id;
+        BeginPurge();
+        _cluster.RunFor(100);
+        long near = StepsDuring(delayMs: 0);
+        long far = StepsDuring(DelayMs);
+        Assert.True(Store.HasDueWork);
+        Assert.InRange(far, near / 2, long.MaxValue);
+
+        long StepsDuring(long delayMs)
+        {
+            long before = Store.AppliedIndex.Value;
+            for (int round = 0; round < 4; round++)
+            {
+                _cluster.Network.Clog(distant, _leader.Id, _cluster.Clock.MonotonicMicroseconds + (delayMs * 1000));
+                _cluster.RunFor(DelayMs);
+            }
+
+            return Store.AppliedIndex.Value - before;
+        }
+    }
+
+    [Fact]
     public void AStalledFollowerStopsNeitherAPurgeNorTimers()
     {
         byte[] other = Encoding.UTF8.GetBytes(QueueOf(0, "other"));

@@ -74,6 +74,7 @@ public sealed partial class JobModel
             return Head(ResultCode.DuplicateRequest);
         var granted = new List<ModelJob>();
         int overdueBudget = MaxTimersPerEntry;
+        _claimBudget = Math.Max(max, 32);
         foreach (string name in names)
         {
             if (granted.Count < max && Queue(name) is { } queue)
@@ -152,10 +153,9 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Returns whether the job must not be leased because it has expired or a purge or bulk cancel has selected it. If
-    /// <paramref name="overdueBudget"/>, the number of such jobs that this lease request may still process, is not used up, the
-    /// expiry or operation is applied now. Otherwise <paramref name="mayContinue"/> is false, and the request must stop searching
-    /// this queue.
+    /// Returns whether the job must not be leased because it has expired or a purge or bulk cancel has selected it. If the
+    /// lease request has budget left for such a job (<paramref name="overdueBudget"/> for expired ones), the expiry or operation
+    /// is applied now. Otherwise <paramref name="mayContinue"/> is false, and the request must stop searching this queue.
     /// </summary>
     private bool IsExpiredOrClaimed(ModelJob job, ref int overdueBudget, out bool mayContinue)
     {
@@ -163,10 +163,11 @@ public sealed partial class JobModel
         bool isClaimed = IsClaimed(job);
         if (!isClaimed && !(job.DiesAt <= Now))
             return false;
-        mayContinue = overdueBudget > 0;
+        ref int budget = ref isClaimed ? ref _claimBudget : ref overdueBudget;
+        mayContinue = budget > 0;
         if (!mayContinue)
             return true;
-        overdueBudget--;
+        budget--;
         if (isClaimed)
             SettleClaims(job);
         else

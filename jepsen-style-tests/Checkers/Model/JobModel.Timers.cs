@@ -7,6 +7,7 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     private int _timersAllowed; // The total for the current entry so far.
+    private int _claimBudget; // The number of purged or cancelled jobs that the current lease request may still end.
     private int _timerBudget; // The part of that total that has not been used.
 
     /// <summary>

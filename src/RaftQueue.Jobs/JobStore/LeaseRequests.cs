@@ -27,6 +27,12 @@ internal sealed class LeaseRequests(
     /// <summary>The estimated size of an encoded job's numeric fields and queue name, used to size the response buffer.</summary>
     private const int JobOverheadBytes = 512;
 
+    /// <summary>
+    /// A request ends as many jobs of a running purge or bulk cancel as it asked for, but at least this many. A larger budget
+    /// would let workers carry out the operation in large steps that delay other requests.
+    /// </summary>
+    private const int MinClaimsPerRequest = 32;
+
     private long _leasedBytes; // The total size of the jobs leased by the current entry.
 
     /// <summary>The leases that the current command was granted.</summary>
@@ -58,6 +64,7 @@ internal sealed class LeaseRequests(
             Jobs = command.MaxJobs,
             Bytes = command.MaxBytes,
             Promotions = JobLimits.TimersPerEntry,
+            Claims = Math.Max(command.MaxJobs, MinClaimsPerRequest),
         };
         states.Limited.Reservations.Released.Clear();
         GrantFromAll(command, ref budget, isAhead: false);
@@ -164,10 +171,12 @@ internal sealed class LeaseRequests(
     /// </summary>
     private bool TryEnd(QueueState queue, long slot, ref JobRecord job, scoped ref LeaseBudget budget)
     {
-        if (budget.Promotions == 0)
+        bool isClaimed = current.IsClaimed(queue, slot, job);
+        ref int left = ref isClaimed ? ref budget.Claims : ref budget.Promotions;
+        if (left == 0)
             return false;
-        budget.Promotions--;
-        if (current.IsClaimed(queue, slot, job))
+        left--;
+        if (isClaimed)
             current.TrySettleClaims(queue, slot, ref job);
         else
             lifecycle.ExpireJob(queue, slot, ref job);
@@ -278,5 +287,6 @@ internal sealed class LeaseRequests(
         public int Jobs;
         public long Bytes;
         public int Promotions;
+        public int Claims;
     }
 }

@@ -445,6 +445,7 @@ internal sealed class ShardApply
     private void Publish()
     {
         long publishedDueMs = Link.NextDueMs;
+        bool hadDueWork = Link.Applied.HasDueWork;
         Link.Applied = new AppliedView(
             Store.AppliedIndex,
             Store.StateHash,
@@ -465,9 +466,15 @@ internal sealed class ShardApply
             HasTimerBacklog = Store.HasTimerBacklog,
         };
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
-        // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed or the
-        // leader already has work to do.
-        if (Store.NextTimerMs != publishedDueMs || Store.HasDueWork || Store.AwaitsScheduleTimes || Link.Applied.HasMessages)
+        // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed, a step
+        // of background work ended, or the leader already has work to do.
+        if (
+            Store.NextTimerMs != publishedDueMs
+            || hadDueWork
+            || Store.HasDueWork
+            || Store.AwaitsScheduleTimes
+            || Link.Applied.HasMessages
+        )
             Replica?.Loop.Handle?.Wake();
     }
 }

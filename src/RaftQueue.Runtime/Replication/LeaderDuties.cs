@@ -168,7 +168,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     /// <summary>Returns when unfinished background work continues. Overdue timers do not wait, because jobs are late.</summary>
     private long NextStepAt(AppliedView applied) =>
-        applied.HasTimerBacklog ? 0 : Math.Max(applied.Pace.NotBeforeMicroseconds, replica.FollowerSteps.WaitUntilMicroseconds);
+        applied.HasTimerBacklog
+            ? 0
+            : Math.Max(applied.Pace.NotBeforeMicroseconds, replica.FollowerSteps.WaitUntilMicroseconds(replica.Raft));
 
     private bool TickIsDue(AppliedView applied, long nowMicroseconds)
     {

@@ -52,6 +52,18 @@ public sealed class BackgroundStepTests : IDisposable
         Assert.Equal(jobs, JobsRemovedBy(CommandType.Tick, Bodies.Tick(percent)));
     }
 
+    [Theory]
+    [InlineData(1, 32)]
+    [InlineData(100, 100)]
+    public void ALeaseRequestPurgesJobsOnlyInProportionToItsSize(int maxJobs, int purged)
+    {
+        _shard.EnqueueMany("q", Jobs);
+        _shard.Begin(CommandType.Purge, "q");
+        long before = _shard.Store.JobCount;
+        Assert.Empty(_shard.Lease("q", maxJobs));
+        Assert.Equal(purged, before - _shard.Store.JobCount);
+    }
+
     [Fact]
     public void TheSmallestTicksFinishAnOperation()
     {

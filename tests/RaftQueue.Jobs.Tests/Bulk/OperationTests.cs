@@ -62,7 +62,7 @@ public sealed class OperationTests : IDisposable
         var leased = new List<LeaseToken>();
         for (int request = 0; leased.Count == 0; request++)
         {
-            Assert.InRange(request, 0, 5);
+            Assert.InRange(request, 0, 4_001 / 32); // each request purges at least 32 jobs
             leased = _shard.Lease("q", 10, pullAheadMs: 60_000);
         }
 

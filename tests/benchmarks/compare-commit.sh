@@ -56,6 +56,11 @@ cycle() { # cycle BUILD BATCH SECONDS: prints jobs per second
     2>"$scratch/bench.log" | field jobsPerSecond
 }
 
+latency_us() { # latency_us BUILD: prints the median latency of an enqueue when only one request is in flight
+  "$scratch/current/raftqueue" bench cycle --server "$(servers "$1")" --seconds 3 --json 2>"$scratch/bench.log" |
+    field p50Ms | awk 'NR == 1 { print $1 * 1000 }'
+}
+
 record() { # record MEASUREMENT BUILD VALUE
   [ -n "$3" ] || abort "$1 is measured for the $2 build" "$scratch/bench.log"
   echo "$3" >>"$scratch/$1.$2"
@@ -99,6 +104,7 @@ done
 for round in $(seq "$rounds"); do
   for build in earlier current; do record single "$build" "$(cycle "$build" 1 5)"; done
   for build in earlier current; do record batch "$build" "$(cycle "$build" 100 5)"; done
+  for build in earlier current; do record latency "$build" "$(latency_us "$build")"; done
 done
 for round in $(seq "$rounds"); do
   for build in earlier current; do measure_client "$build"; done
@@ -111,6 +117,7 @@ row start "CPU time of three nodes from start to ready (ms)"
 row idle "Resident memory of an idle node (MiB)"
 row single "Warm lifecycle, one job per request (jobs/s)"
 row batch "Warm lifecycle in batches of 100 (jobs/s)"
+row latency "Median latency of a single enqueue (µs)"
 row client "Warm lifecycle through the .NET client, 1,000 concurrent calls (jobs/s)"
 row allocated "Memory that the .NET client allocates per job (bytes)"
 printf '\nPages per job in the working tree:\n'

@@ -194,7 +194,7 @@ public sealed class HistoryVerifierTests
             .Finding;
 
     private static LogEntry Start(long term, long index) =>
-        LogEntry.TermStart(default, new Term(term), new LogIndex(index), 1_000 * index);
+        ShardLogBuilder.Empty(term, index);
 
     private static byte[] Status(int node, string role, long term, long index, string hash) =>
         Encoding.UTF8.GetBytes(

@@ -32,6 +32,18 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
+    /// Raises the cluster version to the newest that the members support, and returns it. Call this after every node has been
+    /// updated. It cannot be undone: the previous release can no longer read the data.
+    /// </summary>
+    /// <exception cref="RaftQueueException">A member is unreachable or runs the previous release (<c>wrong_state</c>).</exception>
+    public async Task<int> UpgradeClusterAsync(CancellationToken cancellationToken = default)
+    {
+        var request = new ApiRequest(HttpMethod.Post, "v1/cluster/upgrade");
+        UpgradeReply reply = await _api.SendAsync(request, ClientJson.Default.UpgradeReply, cancellationToken).ConfigureAwait(false);
+        return reply.ClusterVersion;
+    }
+
+    /// <summary>
     /// Removes a node from the cluster, which causes its process to exit. Returns false if the node does not exist.
     /// </summary>
     /// <exception cref="RaftQueueException">Removing the node would leave no reachable majority (<c>wrong_state</c>).</exception>

@@ -51,11 +51,12 @@ public sealed class LogEntry
 
     /// <summary>Creates the no-op entry that starts a leader's term (Raft thesis 6.4).</summary>
     public static LogEntry TermStart(ShardId shard, Term term, LogIndex index, long timestampMs) =>
-        FromSingleCommand(shard, term, index, timestampMs, CommandFrame.TermStartType, [], null);
+        FromSingleCommand(shard, term, index, timestampMs, CommandFrame.TermStartType, [], null, ClusterVersions.None);
 
     /// <summary>
     /// Creates an entry that contains only a membership, which takes effect immediately. <paramref name="isRestored"/> marks
-    /// the first membership of a cluster that was restored from a backup.
+    /// the first membership of a cluster that was restored from a backup. <paramref name="clusterVersion"/> is the version at
+    /// which a new cluster starts.
     /// </summary>
     public static LogEntry ForMembership(
         ShardId shard,
@@ -63,11 +64,12 @@ public sealed class LogEntry
         LogIndex index,
         long timestampMs,
         MembershipRecord membership,
-        bool isRestored = false
+        bool isRestored = false,
+        byte clusterVersion = ClusterVersions.None
     )
     {
         ushort type = isRestored ? CommandFrame.RestoredMembershipType : CommandFrame.MembershipType;
-        return FromSingleCommand(shard, term, index, timestampMs, type, membership.Encode(), membership);
+        return FromSingleCommand(shard, term, index, timestampMs, type, membership.Encode(), membership, clusterVersion);
     }
 
     /// <summary>
@@ -80,8 +82,9 @@ public sealed class LogEntry
         LogIndex index,
         long timestampMs,
         Memory<byte> bytes,
-        int commandCount
-    ) => Seal(shard, term, index, timestampMs, bytes, commandCount, null);
+        int commandCount,
+        byte clusterVersion = ClusterVersions.None
+    ) => Seal(shard, term, index, timestampMs, bytes, commandCount, null, clusterVersion);
 
     public override string ToString() => $"{Term}/{Index}";
 
@@ -92,13 +95,14 @@ public sealed class LogEntry
         long timestampMs,
         ushort type,
         byte[] body,
-        MembershipRecord? membership
+        MembershipRecord? membership,
+        byte clusterVersion
     )
     {
         var frame = new CommandFrame(type, Incarnation.None, 0, body);
         byte[] bytes = new byte[EntryHeader.Size + frame.Size];
         frame.Write(bytes.AsSpan(EntryHeader.Size));
-        return Seal(shard, term, index, timestampMs, bytes, 1, membership);
+        return Seal(shard, term, index, timestampMs, bytes, 1, membership, clusterVersion);
     }
 
     private static LogEntry Seal(
@@ -108,12 +112,13 @@ public sealed class LogEntry
         long timestampMs,
         Memory<byte> bytes,
         int commandCount,
-        MembershipRecord? membership
+        MembershipRecord? membership,
+        byte clusterVersion
     )
     {
         var header = new EntryHeader(
             EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
+            clusterVersion,
             shard,
             commandCount,
             term,

@@ -4,15 +4,19 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// The little-endian header of <see cref="Size"/> bytes at the start of every log entry: format u8, apply level u8, shard u16,
+/// The little-endian header of <see cref="Size"/> bytes at the start of every log entry: format u8, cluster version u8, shard u16,
 /// command count u32, term i64, index i64, timestamp i64 (Unix ms), length u32 (of the commands that follow) and CRC32C u32 (of
 /// the preceding 36 bytes and the commands). An entry has the same bytes on disk, on the wire and when it is applied. The stored
 /// layout equals the in-memory layout.
 /// </summary>
+/// <remarks>
+/// <c>ClusterVersion</c> is the version that the entry introduces, or <see cref="ClusterVersions.None"/> in an ordinary entry. It
+/// takes effect before the entry's commands, unless the state already has that version or a higher one.
+/// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 public readonly record struct EntryHeader(
     byte Format,
-    byte ApplyLevel,
+    byte ClusterVersion,
     ShardId Shard,
     int CommandCount,
     Term Term,
@@ -26,12 +30,6 @@ public readonly record struct EntryHeader(
 
     /// <summary>The entry format that this version writes.</summary>
     public const byte CurrentFormat = 1;
-
-    /// <summary>
-    /// The version of the rules by which commands are applied to the state. This build writes it into each entry and applies
-    /// entries by these rules.
-    /// </summary>
-    public const byte CurrentApplyLevel = 1;
 
     /// <summary>The maximum size of an entry including its header, regardless of what a length field claims.</summary>
     public const int MaxEntryBytes = 16 * 1024 * 1024;

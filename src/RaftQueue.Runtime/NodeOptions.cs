@@ -35,6 +35,9 @@ public sealed record NodeOptions
 
     public int Shards { get; init; } = 1;
 
+    /// <summary>The newest cluster version that the node supports. Tests lower it to act as the previous release.</summary>
+    public byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
+
     public int HeartbeatMs { get; init; } = 50;
 
     public int ElectionTimeoutMs { get; init; } = 300;

@@ -54,6 +54,13 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The highest cluster version that this node has applied in any shard. Written by the apply loop.</summary>
+    public byte HighestClusterVersion
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Whether there is no disk space for state pages that need to be evicted. Written by the apply loop.</summary>
     public bool StateShortOfSpace
     {

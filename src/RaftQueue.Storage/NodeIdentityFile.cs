@@ -21,7 +21,7 @@ public static class NodeIdentityFile
     /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
     /// version.
     /// </summary>
-    private const string Format = "raftqueue-directory-9";
+    private const string Format = "raftqueue-directory-10";
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));

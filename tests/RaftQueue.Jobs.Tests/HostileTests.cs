@@ -120,12 +120,11 @@ public sealed class HostileTests
         ];
 
     [Fact]
-    public void UnknownCommandsAreInvalidAndConsensusCommandsChangeNothing()
+    public void ConsensusCommandsChangeNothing()
     {
         using var shard = new Shard();
-        Assert.Equal("InvalidCommand at 1", shard.Run((CommandType)900, []));
-        shard.Replica.Apply(Entries.Build(2, 5, [new Command((CommandType)CommandFrame.TermStartType, Incarnation.None, 0, [])]));
-        Assert.Equal(new LogIndex(2), shard.Store.AppliedIndex);
+        shard.Replica.Apply(Entries.Build(1, 5, [new Command((CommandType)CommandFrame.TermStartType, Incarnation.None, 0, [])]));
+        Assert.Equal(new LogIndex(1), shard.Store.AppliedIndex);
         Assert.Empty(shard.Replica.Output.Results);
     }
 

@@ -154,7 +154,7 @@ public sealed class NodeIdentityTests
             using IDiskFile file = disk.Open($"/node/{name}", create: false);
             string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
             text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
-                .Replace("directory-9", "directory-0", StringComparison.Ordinal);
+                .Replace("directory-10", "directory-99", StringComparison.Ordinal);
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 

@@ -22,7 +22,7 @@ internal static class TestEntries
         frame.Write(bytes.AsSpan(EntryHeader.Size));
         new EntryHeader(
             EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
+            ClusterVersions.Newest,
             new ShardId((ushort)shard),
             1,
             new Term(term),

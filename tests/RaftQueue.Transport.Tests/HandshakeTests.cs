@@ -13,10 +13,6 @@ public sealed class HandshakeTests
         { "Durability", "quorum-fsync", "quorum-memory" },
         { "HeartbeatMs", "50", "60" },
         { "ElectionTimeoutMs", "300", "500" },
-        { "EntryFormat", EntryHeader.CurrentFormat.ToString(), "7" },
-        { "ApplyLevel", EntryHeader.CurrentApplyLevel.ToString(), "7" },
-        { "CheckpointFormat", "1", "7" },
-        { "ProtocolVersion", "3", "7" },
     };
 
     internal static Handshake Change(Handshake handshake, string setting) =>
@@ -27,10 +23,6 @@ public sealed class HandshakeTests
             "Durability" => handshake with { Durability = "quorum-memory" },
             "HeartbeatMs" => handshake with { HeartbeatMs = 60 },
             "ElectionTimeoutMs" => handshake with { ElectionTimeoutMs = 500 },
-            "EntryFormat" => handshake with { EntryFormat = 7 },
-            "ApplyLevel" => handshake with { ApplyLevel = 7 },
-            "CheckpointFormat" => handshake with { CheckpointFormat = 7 },
-            "ProtocolVersion" => handshake with { ProtocolVersion = 7 },
             _ => throw new ArgumentOutOfRangeException(nameof(setting)),
         };
 
@@ -81,6 +73,18 @@ public sealed class HandshakeTests
             Handshake.Compare(TestNode.HandshakeOf(1, 2), TestNode.HandshakeOf(2, 1) with { Blank = true, HttpAddress = "x:1" })
         );
 
+    [Theory]
+    [InlineData(1, 1, null)]
+    [InlineData(2, 3, null)]
+    [InlineData(3, 4, "this node runs RaftQueue 1.1.0 with cluster versions 1 and 2, " + "but node 2 runs RaftQueue 9.0.0 with cluster versions 3 and 4")]
+    public void ReleasesConnectIfTheyShareAClusterVersion(byte min, byte max, string? refusal)
+    {
+        Handshake one = TestNode.HandshakeOf(1, 2) with { MinClusterVersion = 1, MaxClusterVersion = 2, ReleaseVersion = "1.1.0" };
+        Handshake two = TestNode.HandshakeOf(2, 1) with { MinClusterVersion = min, MaxClusterVersion = max, ReleaseVersion = "9.0.0" };
+        Assert.Equal(refusal, Handshake.Compare(one, two));
+        Assert.Equal(refusal is null, Handshake.Compare(two, one) is null);
+    }
+
     [Fact]
     public void AHandshakeRoundTrips() =>
         Prop.ForAll(Wire.Handshakes.ToArbitrary(), handshake =>
@@ -93,8 +97,8 @@ public sealed class HandshakeTests
     {
         Handshake handshake = TestNode.HandshakeOf(1, 2);
         byte[] longer = [.. Wire.Encode(handshake), 0x91, 0xa1, 0x41];
-        Assert.Equal(0xdc, longer[0]);
-        longer[2]++;
+        Assert.Equal(0x9f, longer[0]);
+        longer = [0xdc, 0, 16, .. longer[1..]];
         Assert.True(ControlMessageCodec.TryDecode(longer, out Handshake? read));
         Assert.Equal(handshake, read);
         Assert.False(ControlMessageCodec.TryDecode(longer.AsMemory(0, longer.Length - 1), out Handshake? _));

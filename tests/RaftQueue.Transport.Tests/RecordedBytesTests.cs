@@ -9,15 +9,14 @@ public sealed class RecordedBytesTests
 {
     private static readonly Handshake s_handshake = new()
     {
-        ProtocolVersion = 300,
+        MinClusterVersion = 2,
+        MaxClusterVersion = 255,
+        ReleaseVersion = "1.0",
         ClusterId = "Grüße",
         Shards = 65_536,
         Durability = "quorum-fsync",
         HeartbeatMs = 50,
         ElectionTimeoutMs = 200,
-        EntryFormat = 1,
-        ApplyLevel = 2,
-        CheckpointFormat = 255,
         Node = new NodeId(127),
         Incarnation = new Incarnation(ulong.MaxValue),
         Target = new NodeId(int.MaxValue),
@@ -28,7 +27,7 @@ public sealed class RecordedBytesTests
     };
 
     private static readonly string s_handshakeHex =
-        "dc0010a74772c3bcc39f65cd012cce00010000ac71756f72756d2d6673796e6332ccc80102ccff7fcfffffffffffffffffce7fffffffc3"
+        "9fa74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
         + "d9206868686868686868686868686868686868686868686868686868686868686868"
         + "a0cdffff";
 

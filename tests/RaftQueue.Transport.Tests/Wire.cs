@@ -28,8 +28,8 @@ internal static class Wire
         select new PageName(level, level == PageName.RootLevel ? 0 : (uint)number, hash | 1);
 
     public static Gen<Handshake> Handshakes { get; } =
-        from texts in Gen.ArrayOf(s_text, 4)
-        from numbers in Gen.ArrayOf(Gen.Choose(0, 255), 8)
+        from texts in Gen.ArrayOf(s_text, 5)
+        from numbers in Gen.ArrayOf(Gen.Choose(0, 255), 6)
         from node in Gen.Choose(1, int.MaxValue)
         from incarnation in s_ulongs
         from process in s_ulongs
@@ -40,14 +40,13 @@ internal static class Wire
             Durability = texts[1],
             HttpAddress = texts[2],
             PeerAddress = texts[3],
-            ProtocolVersion = (ushort)numbers[0],
+            ReleaseVersion = texts[4],
             Shards = numbers[1],
             HeartbeatMs = numbers[2],
             ElectionTimeoutMs = numbers[3],
-            EntryFormat = (byte)numbers[4],
-            ApplyLevel = (byte)numbers[5],
-            CheckpointFormat = (byte)numbers[6],
-            Target = new NodeId(numbers[7]),
+            MinClusterVersion = (byte)numbers[4],
+            MaxClusterVersion = (byte)numbers[5],
+            Target = new NodeId(numbers[0]),
             Node = new NodeId(node),
             Incarnation = new Incarnation(incarnation),
             Blank = blank,

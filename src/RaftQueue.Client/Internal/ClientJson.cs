@@ -40,6 +40,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(ClusterInfo))]
 [JsonSerializable(typeof(LeaderRequest))]
 [JsonSerializable(typeof(MemberRequest))]
+[JsonSerializable(typeof(UpgradeReply))]
 [JsonSerializable(typeof(Problem))]
 internal sealed partial class ClientJson : JsonSerializerContext
 {
@@ -111,3 +112,5 @@ internal sealed record OperationReply(string Operation);
 internal sealed record LeaderRequest(int To, int? Shard);
 
 internal sealed record MemberRequest(int Id, string Peer, string Http);
+
+internal sealed record UpgradeReply(int ClusterVersion);

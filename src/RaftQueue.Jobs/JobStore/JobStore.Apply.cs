@@ -21,14 +21,24 @@ public sealed partial class JobStore
     private bool _isWithheld;
 
     /// <summary>
-    /// Applies a complete entry, including its header, which must have the next index. Malformed and unknown commands have the
-    /// result <see cref="ResultCode.InvalidCommand"/>. Consensus commands do not change the job state.
+    /// Applies a complete entry, including its header, which must have the next index. Malformed commands have the result
+    /// <see cref="ResultCode.InvalidCommand"/>. Consensus commands do not change the job state.
     /// </summary>
+    /// <exception cref="UnsupportedVersionException">
+    /// The entry introduces an unsupported cluster version or contains a command that the cluster version does not have. Skipping
+    /// either would make this state diverge, so the store must not be used afterward.
+    /// </exception>
     public void Apply(in EntryHeader header, ReadOnlySpan<byte> entryBytes, ApplyOutput output)
     {
         ArgumentNullException.ThrowIfNull(output);
         Invariant.That(header.Index == AppliedIndex.Next, "entries are applied in log order");
-        Invariant.That(header.ApplyLevel == EntryHeader.CurrentApplyLevel, "this version supports the entry's apply level");
+        if (header.ClusterVersion > Root.ClusterVersion)
+        {
+            ClusterVersions.RequireSupported(header.ClusterVersion, _maxClusterVersion);
+            Root.ClusterVersion = header.ClusterVersion;
+        }
+
+        Invariant.That(Root.ClusterVersion != ClusterVersions.None, "the first entry sets the cluster version");
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
@@ -47,8 +57,10 @@ public sealed partial class JobStore
         FireDue();
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type < CommandFrame.FirstJobType)
+            if (frame.Type is CommandFrame.TermStartType or CommandFrame.MembershipType or CommandFrame.RestoredMembershipType)
                 continue;
+            if (!((CommandType)frame.Type).ExistsIn(Root.ClusterVersion))
+                throw UnknownCommand(frame.Type);
             ApplyCommand(frame);
             // Evict excess finished jobs after every command, because even an enqueue can finish a job immediately.
             _lifecycle.TrimAfterFinish();
@@ -60,6 +72,12 @@ public sealed partial class JobStore
         _bulk.Advance();
         EndEntry(header, entryBytes);
     }
+
+    private UnsupportedVersionException UnknownCommand(ushort type) =>
+        new(
+            $"entry {_entry.Index} of shard {Shard} contains command type {type}, which RaftQueue {Release.Version} does not "
+                + $"know in cluster version {Root.ClusterVersion}. Use the release that the other nodes run."
+        );
 
     /// <summary>Returns whether nothing remains of the queue and no operation still needs to scan it.</summary>
     private bool CanRemoveQueue(QueueState queue) => queue.IsRemovable && !_operations.AnyFor(queue.Page);

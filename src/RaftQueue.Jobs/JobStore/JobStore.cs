@@ -47,9 +47,11 @@ public sealed partial class JobStore : IDisposable
     private readonly JobFinder _finder;
     private readonly StateHashes _hashes = new();
     private readonly Predicate<QueueState> _canRemoveQueue;
+    private readonly byte _maxClusterVersion;
 
-    private JobStore(PageStore pages, RootPage root)
+    private JobStore(PageStore pages, RootPage root, byte maxClusterVersion)
     {
+        _maxClusterVersion = maxClusterVersion;
         _pages = pages;
         _state = new ShardState(pages, root);
         _entry = _state.Entry;
@@ -87,6 +89,9 @@ public sealed partial class JobStore : IDisposable
     public ReplicatedSettings Settings => _state.Settings;
 
     private ref RootPage Root => ref _state.Root;
+
+    /// <summary>The version whose rules apply, or <see cref="ClusterVersions.None"/> before the first entry.</summary>
+    public byte ClusterVersion => Root.ClusterVersion;
 
     public LogIndex AppliedIndex => new(Root.AppliedIndex);
 
@@ -130,19 +135,24 @@ public sealed partial class JobStore : IDisposable
     public long IdempotencyKeyCount => _idempotency.Count;
 
     /// <summary>Creates an empty state in a new page store.</summary>
-    public static JobStore Create(PageStore pages, ShardId shard)
+    /// <param name="maxClusterVersion">The newest version to accept. Tests lower it to act as the previous release.</param>
+    public static JobStore Create(PageStore pages, ShardId shard, byte maxClusterVersion = ClusterVersions.Newest)
     {
         ArgumentNullException.ThrowIfNull(pages);
-        var store = new JobStore(pages, RootPage.Create(pages, shard));
+        var store = new JobStore(pages, RootPage.Create(pages, shard), maxClusterVersion);
         RootPage.WriteSettings(pages, store.Settings);
         return store;
     }
 
     /// <summary>Opens the state in pages that were loaded from a checkpoint.</summary>
-    public static JobStore Open(PageStore pages)
+    /// <exception cref="UnsupportedVersionException">The state has an unsupported cluster version.</exception>
+    public static JobStore Open(PageStore pages, byte maxClusterVersion = ClusterVersions.Newest)
     {
         ArgumentNullException.ThrowIfNull(pages);
-        var store = new JobStore(pages, RootPage.Open(pages));
+        RootPage root = RootPage.Open(pages);
+        if (root.AppliedIndex > 0)
+            ClusterVersions.RequireSupported(root.ClusterVersion, maxClusterVersion);
+        var store = new JobStore(pages, root, maxClusterVersion);
         store._state.Settings = RootPage.ReadSettings(pages);
         store._idempotency.ClockOffsetMs = store.Root.IdempotencyClockOffsetMs;
         store._state.Keys.Seed(store.Root.HashSeed);

@@ -29,7 +29,7 @@ internal struct RootPage
     public const int LimitUsesHeader = 1536;
     public const int ReceiptsHeader = 2048;
 
-    private const ulong Magic = 0x39_73_62_6f_4a_51_52; // "RQJobs9"
+    private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 128;
 
     private ulong _magic;
@@ -72,6 +72,11 @@ internal struct RootPage
 
     /// <summary>The number of further timers that the last entry was allowed to fire.</summary>
     public ushort TimersLeft;
+
+    /// <summary>
+    /// The version whose rules apply to this state. Every release reads it here before anything else, so it must never move.
+    /// </summary>
+    public byte ClusterVersion;
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {

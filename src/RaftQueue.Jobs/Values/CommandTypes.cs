@@ -3,6 +3,17 @@ namespace RaftQueue.Jobs;
 public static class CommandTypes
 {
     /// <summary>
+    /// Returns whether a cluster version has this type of command. A node must not propose the command before its shard has such
+    /// a version, because every node that applies it would stop.
+    /// </summary>
+    public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
+        (ushort)type switch
+        {
+            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 => clusterVersion >= 1,
+            _ => false,
+        };
+
+    /// <summary>
     /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard. Such
     /// commands are admitted even while new work is rejected.
     /// </summary>

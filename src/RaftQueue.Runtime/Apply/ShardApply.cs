@@ -288,7 +288,10 @@ internal sealed class ShardApply
     {
         Invariant.That(entry.Index == Store.AppliedIndex.Next, "entries are applied in order and only once");
         long begin = _node.Clock.MonotonicMicroseconds;
+        byte version = Store.ClusterVersion;
         Store.Apply(entry.Header, entry.Bytes.Span, _output);
+        if (Store.ClusterVersion != version)
+            _node.Log.Info($"shard {Shard}: cluster version {Store.ClusterVersion} applies from entry {entry.Index}");
         UpdatePace(begin);
         if (entry.Membership is { } membership)
             State.Membership = membership;
@@ -459,12 +462,15 @@ internal sealed class ShardApply
             Store.HasMessages
         )
         {
+            Term = Store.AppliedTerm,
+            ClusterVersion = Store.ClusterVersion,
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
             StartedCheckpointIndex = _startedCheckpointIndex,
             Pace = _pace,
             HasTimerBacklog = Store.HasTimerBacklog,
         };
+        _node.HighestClusterVersion = Math.Max(_node.HighestClusterVersion, Store.ClusterVersion);
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed, a step
         // of background work ended, or the leader already has work to do.

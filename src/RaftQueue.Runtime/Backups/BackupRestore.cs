@@ -37,7 +37,7 @@ public static class BackupRestore
         OpenedDirectory.OpenLog(options, disk, clock).Dispose();
         long jobs = 0;
         for (int shard = 0; shard < options.Shards; shard++)
-            jobs += RestoreShard(backup, new ShardId((ushort)shard), directory, disk);
+            jobs += RestoreShard(backup, new ShardId((ushort)shard), options, disk);
         disk.Delete(Path.Combine(directory, MarkerFileName));
         disk.SyncDirectory(directory);
         return jobs;
@@ -54,8 +54,9 @@ public static class BackupRestore
         );
     }
 
-    private static long RestoreShard(BackupFile backup, ShardId shard, string directory, IDisk disk)
+    private static long RestoreShard(BackupFile backup, ShardId shard, NodeOptions options, IDisk disk)
     {
+        string directory = options.DataDirectory;
         string shardDirectory = Path.Combine(directory, $"shard-{shard.Value}");
         disk.CreateDirectory(shardDirectory);
         using var file = CheckpointFile.OpenOrCreate(disk, Path.Combine(shardDirectory, "checkpoint"), new CheckpointOptions());
@@ -71,16 +72,16 @@ public static class BackupRestore
             installer.Commit();
         }
 
-        return RewriteForNewCluster(file);
+        return RewriteForNewCluster(file, options.MaxClusterVersion);
     }
 
     /// <summary>
     /// Writes a new checkpoint in which sequence numbers skip ahead, because the new cluster must not reuse those that the old
     /// cluster issued after the backup. Returns the number of jobs.
     /// </summary>
-    private static long RewriteForNewCluster(CheckpointFile file)
+    private static long RewriteForNewCluster(CheckpointFile file, byte maxClusterVersion)
     {
-        (ShardState state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions());
+        (ShardState state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions(), maxClusterVersion);
         using (state.Pages)
         using (state.Store)
         {

@@ -33,6 +33,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
 
     public IDisk Disk => disk;
 
+    /// <inheritdoc cref="NodeOptions.MaxClusterVersion"/>
+    public byte MaxClusterVersion => options.MaxClusterVersion;
+
     public string DirectoryOf(ShardId shard) => Path.Combine(options.DataDirectory, $"shard-{shard.Value}");
 
     public string PathOf(ShardId shard) => Path.Combine(DirectoryOf(shard), "checkpoint");

@@ -55,7 +55,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     }
 
     /// <summary>Loads the state and metadata of a file's newest checkpoint. Only a few pages are read.</summary>
-    public static (ShardState State, CheckpointInfo Info) Load(CheckpointFile file, PageStoreOptions options)
+    public static (ShardState State, CheckpointInfo Info) Load(CheckpointFile file, PageStoreOptions options, byte maxClusterVersion)
     {
         PageStore pages = file.Load(options);
         CheckpointInfo info = file.Newest!;
@@ -63,7 +63,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         Invariant.That(info.IsRestored || membership is not null, "a checkpoint holds the membership of its index");
         try
         {
-            JobStore store = JobStore.Open(pages);
+            JobStore store = JobStore.Open(pages, maxClusterVersion);
             Invariant.That(
                 store.AppliedIndex == info.Index && store.StateHash == info.StateHash,
                 "a checkpoint's state matches its metadata"
@@ -80,10 +80,10 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         }
     }
 
-    private static ShardState Blank(ShardId shard, CheckpointFile file, PageStoreOptions options)
+    private ShardState Blank(CheckpointFile file, PageStoreOptions options)
     {
         PageStore pages = PageStore.Create(options, file);
-        return new ShardState(pages, JobStore.Create(pages, shard), null);
+        return new ShardState(pages, JobStore.Create(pages, shard, files.MaxClusterVersion), null);
     }
 
     private void Run()
@@ -164,7 +164,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
             }
         }
 
-        State = Blank(shard, file, options);
+        State = Blank(file, options);
         return null;
     }
 
@@ -218,7 +218,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         {
             try
             {
-                (State, CheckpointInfo info) = Load(file, options);
+                (State, CheckpointInfo info) = Load(file, options, files.MaxClusterVersion);
                 return info;
             }
             catch (CheckpointCorruptedException)

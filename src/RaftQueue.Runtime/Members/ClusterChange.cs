@@ -12,4 +12,7 @@ public sealed record ClusterChange(ClusterChangeKind Kind, NodeId Node)
 
     /// <summary>The HTTP address of a new member.</summary>
     public string Http { get; init; } = "";
+
+    /// <summary>The cluster version of an upgrade.</summary>
+    public byte ClusterVersion { get; init; }
 }

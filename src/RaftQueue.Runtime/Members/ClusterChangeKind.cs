@@ -11,4 +11,7 @@ public enum ClusterChangeKind : byte
 
     /// <summary>Removes the node from the membership.</summary>
     Remove = 3,
+
+    /// <summary>Raises the cluster version. This change names no node.</summary>
+    Upgrade = 4,
 }

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// Advances a membership change or leadership transfer by one step each time the leader receives the <see cref="ClusterChange"/>
-/// request, which is resent until it is done. Runs on the replica loop.
+/// Advances a membership change, leadership transfer or upgrade by one step each time the leader receives the
+/// <see cref="ClusterChange"/> request, which is resent until it is done. Runs on the replica loop.
 /// </summary>
 internal static class ClusterChangeStep
 {
@@ -22,6 +22,8 @@ internal static class ClusterChangeStep
             return ClusterChangeResult.NoLeader;
         if (change.Kind == ClusterChangeKind.Lead)
             return Lead(shard, change.Node, nowMicroseconds);
+        if (change.Kind == ClusterChangeKind.Upgrade)
+            return shard.Upgrades.Raise(change.ClusterVersion, nowMicroseconds);
         if (raft.Membership!.IsJoint || raft.MembershipIndex > raft.CommitIndex)
             return ClusterChangeResult.InProgress;
         return change.Kind switch

@@ -67,7 +67,7 @@ internal sealed class ClusterChanges(NodeShared node)
             return;
         ClusterChangeResult result = ClusterChangeStep.Execute(
             shard,
-            new ClusterChange(kind, target) { Peer = address, Http = http },
+            new ClusterChange(kind, target) { Peer = address, Http = http, ClusterVersion = (byte)target.Value },
             nowMicroseconds
         );
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
@@ -117,7 +117,8 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         ClusterChange change = pending.Change;
         using var buffer = new PooledBuffer();
-        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, (ulong)change.Node.Value);
+        ulong subject = change.Kind == ClusterChangeKind.Upgrade ? change.ClusterVersion : (ulong)change.Node.Value;
+        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, subject);
         buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
         node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);
     }
@@ -130,6 +131,9 @@ internal sealed class ClusterChanges(NodeShared node)
             && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }
         )
             result = ClusterChangeResult.Done;
+        // The entry of an upgrade that was in progress may still be committed, even if its leader is gone.
+        if (result == ClusterChangeResult.NoLeader && pending is { Change.Kind: ClusterChangeKind.Upgrade, Last: ClusterChangeResult.InProgress })
+            return;
         pending.Last = result;
         // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.
         bool mayChange =

@@ -17,7 +17,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
 
     public void Connected(NodeId peer, Handshake theirs)
     {
-        node.Log.Info($"node {peer} is connected, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}");
+        node.Log.Info($"node {peer} is connected, version {theirs.ReleaseVersion}, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}");
         replica.Post(now =>
         {
             replica.Peers.Connected(peer, theirs);
@@ -97,6 +97,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         return new Handshake
         {
             ClusterId = options.ClusterId,
+            MaxClusterVersion = options.MaxClusterVersion,
             Shards = options.Shards,
             Durability = options.Durability == Durability.QuorumFsync ? "quorum-fsync" : "quorum-memory",
             HeartbeatMs = options.HeartbeatMs,

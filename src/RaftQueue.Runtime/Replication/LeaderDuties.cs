@@ -77,6 +77,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         AppliedView applied = link.Applied;
         if (_tickIndex <= applied.Index && TickIsDue(applied, nowMicroseconds))
             Tick(applied, nowMicroseconds);
+        replica.Upgrades.Run(nowMicroseconds);
         _schedules.Run(nowMicroseconds);
         _outbox.Run(nowMicroseconds);
         if (link.Applied.SettingsDiffer && _settingsIndex <= link.AppliedIndex)

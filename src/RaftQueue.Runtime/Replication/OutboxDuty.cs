@@ -16,6 +16,7 @@ internal sealed class OutboxDuty(ShardReplica replica)
     private const int MaxBatchMessages = JobLimits.MaxMessagesInFlight;
     private const int MaxBatchBytes = 1 << 20; // the last message of a batch may exceed this limit
     private const long RetryMicroseconds = 1_000_000;
+    private const long UpgradeWaitMicroseconds = 50_000;
 
     private int _inFlight;
     private long _notBefore;
@@ -48,7 +49,8 @@ internal sealed class OutboxDuty(ShardReplica replica)
         replica.Apply.Post(() =>
         {
             List<ShardMessage> messages = NextBatch(replica.Apply.Store);
-            replica.Loop.Post(_ => Begin(messages));
+            byte version = replica.Apply.Store.ClusterVersion;
+            replica.Loop.Post(now => Begin(messages, version, now));
         });
     }
 
@@ -68,8 +70,16 @@ internal sealed class OutboxDuty(ShardReplica replica)
         return messages;
     }
 
-    private void Begin(List<ShardMessage> messages)
+    private void Begin(List<ShardMessage> messages, byte clusterVersion, long nowMicroseconds)
     {
+        // During an upgrade, a message may use features of a version that its shard does not have yet.
+        if (messages.Exists(message => replica.Loop.Shard(message.To).Link.Applied.ClusterVersion < clusterVersion))
+        {
+            _inFlight = 0;
+            _notBefore = nowMicroseconds + UpgradeWaitMicroseconds;
+            return;
+        }
+
         _inFlight = messages.Count;
         foreach (ShardMessage message in messages)
             _ = DeliverAsync(message);

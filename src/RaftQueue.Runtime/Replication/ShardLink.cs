@@ -114,6 +114,12 @@ internal sealed record AppliedView(
     bool HasMessages
 )
 {
+    /// <summary>The term of the last applied entry.</summary>
+    public Term Term { get; init; }
+
+    /// <inheritdoc cref="Jobs.JobStore.ClusterVersion"/>
+    public byte ClusterVersion { get; init; }
+
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 

@@ -59,6 +59,7 @@ internal sealed class ShardReplica
         Reads = new ReadRounds(this, node);
         Router = new RequestRouter(this, node);
         Proposals = new Proposals(this, node);
+        Upgrades = new UpgradeDuty(this, node);
         _duties = new LeaderDuties(this, node, loop.ApplyWatch);
         _oversizedFile = new OversizedFileWatch(apply.Link);
     }
@@ -84,6 +85,8 @@ internal sealed class ShardReplica
     public RequestRouter Router { get; }
 
     public Proposals Proposals { get; }
+
+    public UpgradeDuty Upgrades { get; }
 
     public FollowerSteps FollowerSteps { get; } = new();
 
@@ -380,8 +383,9 @@ internal sealed class ShardReplica
         if (Raft.WantsMembership is { } membership && !IsInRemovalGracePeriod(nowMicroseconds))
         {
             bool isRestored = !Raft.IsBootstrapped && Raft.LastIndex > LogIndex.Zero;
+            byte version = Raft.LastIndex == LogIndex.Zero ? Upgrades.InitialVersion : ClusterVersions.None;
             Raft.Propose(
-                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isRestored),
+                LogEntry.ForMembership(Shard, Raft.Term, Raft.LastIndex.Next, NextStampMs(), membership, isRestored, version),
                 nowMicroseconds / 1000
             );
         }

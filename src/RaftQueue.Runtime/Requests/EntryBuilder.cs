@@ -34,12 +34,13 @@ internal static class EntryBuilder
         long timestampMs,
         List<WaitingCommand> commands,
         int start,
-        int count
+        int count,
+        byte clusterVersion = ClusterVersions.None
     )
     {
         if (count != 1 || !TryBuildInPlace(commands[start], out Memory<byte> entry))
             entry = Copy(commands, start, count);
-        return LogEntry.Seal(shard, term, index, timestampMs, entry, count);
+        return LogEntry.Seal(shard, term, index, timestampMs, entry, count, clusterVersion);
     }
 
     private static byte[] Copy(List<WaitingCommand> commands, int start, int count)

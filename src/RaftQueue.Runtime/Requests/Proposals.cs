@@ -60,11 +60,12 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// Immediately proposes one of the leader's own commands in a separate entry, ahead of the waiting commands. A full wait list
     /// therefore cannot starve it, and the time to apply the entry is the cost of this command alone.
     /// </summary>
-    public void ProposeAlone(CommandType type, ReadOnlyMemory<byte> body, long nowMicroseconds)
+    /// <param name="clusterVersion">The cluster version that the entry introduces, if any.</param>
+    public void ProposeAlone(CommandType type, ReadOnlyMemory<byte> body, long nowMicroseconds, byte clusterVersion = ClusterVersions.None)
     {
         RaftNode raft = replica.Raft;
         List<WaitingCommand> alone = [Own(type, body)];
-        LogEntry entry = EntryBuilder.Build(replica.Shard, raft.Term, raft.LastIndex.Next, replica.NextStampMs(), alone, 0, 1);
+        LogEntry entry = EntryBuilder.Build(replica.Shard, raft.Term, raft.LastIndex.Next, replica.NextStampMs(), alone, 0, 1, clusterVersion);
         ProposeResult result = raft.Propose(entry, nowMicroseconds / 1000);
         Invariant.That(result == ProposeResult.Accepted, "a leader that accepts commands appends the entry");
     }
@@ -80,11 +81,13 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         ReadOnlySpan<byte> rest = payload.Span;
         bool leads = replica.Raft.Role == Role.Leader && !replica.CannotServe;
+        // A command that the applied version lacks would stop every node, so its sender has to retry it later.
+        byte version = Math.Max(replica.Link.Applied.ClusterVersion, ClusterVersions.Oldest);
         int position = 0;
         while (CommandFrame.TryTake(ref rest, out CommandFrame frame))
         {
             var type = (CommandType)frame.Type;
-            NotAppliedReason reason = leads ? RejectionReason(type) : NotAppliedReason.NoLeader;
+            NotAppliedReason reason = leads && type.ExistsIn(version) ? RejectionReason(type) : NotAppliedReason.NoLeader;
             ReadOnlyMemory<byte> body = payload.Slice(position + CommandFrame.HeaderSize, frame.Body.Length);
             bool isAlone = position == 0 && rest.IsEmpty;
             position += frame.Size;

@@ -3,4 +3,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>A member of a shard. Only the leader knows the match index and the lag.</summary>
-public sealed record MemberStatus(NodeId Id, string Http, bool IsVoter, LogIndex MatchIndex, long LagMs, bool Reachable);
+public sealed record MemberStatus(NodeId Id, string Http, bool IsVoter, LogIndex MatchIndex, long LagMs, bool Reachable)
+{
+    /// <summary>The release that the member runs, or null if it is not reachable.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>The newest cluster version that the member supports, or null if it is not reachable.</summary>
+    public byte? MaxClusterVersion { get; init; }
+}

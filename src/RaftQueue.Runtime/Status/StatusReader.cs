@@ -1,5 +1,6 @@
 using RaftQueue.Consensus;
 using RaftQueue.Primitives;
+using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
@@ -18,6 +19,7 @@ internal static class StatusReader
         )
         {
             IsDiskFull = node.IsDiskFull,
+            ClusterVersion = parts.Applies.Min(static shard => shard.Link.Applied.ClusterVersion),
         };
     }
 
@@ -81,13 +83,11 @@ internal static class StatusReader
                 lagMs = Math.Max(0, (parts.Shared.Clock.MonotonicMicroseconds / 1000) - peer.LastHeardMs);
         }
 
-        return new MemberStatus(
-            member.Id,
-            member.HttpAddress,
-            isVoter,
-            match,
-            lagMs,
-            isSelf || parts.Replica.Peers.IsConnected(member.Id)
-        );
+        Handshake? peerHandshake = parts.Replica.Peers.HandshakeOf(member.Id);
+        return new MemberStatus(member.Id, member.HttpAddress, isVoter, match, lagMs, isSelf || peerHandshake is not null)
+        {
+            Version = isSelf ? Release.Version : peerHandshake?.ReleaseVersion,
+            MaxClusterVersion = isSelf ? parts.Shared.Options.MaxClusterVersion : peerHandshake?.MaxClusterVersion,
+        };
     }
 }

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Http;
 using RaftQueue.Server.Observability;
@@ -156,10 +157,9 @@ public sealed class RaftQueueHost : IAsyncDisposable
 
     private static void Announce(ServerOptions options, ILogger logger)
     {
-        string version = typeof(RaftQueueHost).Assembly.GetName().Version?.ToString(3) ?? "";
         ServerLog.Starting(
             logger,
-            version,
+            Release.Version,
             options.NodeId,
             options.ClusterId,
             options.Shards,

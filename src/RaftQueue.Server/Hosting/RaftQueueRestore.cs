@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Storage;
 
@@ -18,6 +19,11 @@ public static class RaftQueueRestore
         {
             Console.Out.WriteLine(Restore(file, SettingsReader.Read(ConfigurationSources.Build(args), listens: false)));
             return 0;
+        }
+        catch (UnsupportedVersionException exception)
+        {
+            Console.Error.WriteLine($"raftqueue: '{file}' cannot be restored: {exception.Message} Empty the data directory first.");
+            return 2;
         }
         catch (Exception exception)
             when (exception is SettingsException or NodeStartException or IOException or UnauthorizedAccessException)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Hosting;
@@ -19,7 +20,8 @@ public static class RaftQueueServer
     /// <summary>
     /// Runs until a signal arrives, <paramref name="stop"/> is canceled or the node stops. Returns the exit code: 0 after a
     /// requested stop, 1 on failure, <see cref="NeedsRestart"/> if a restart is needed, or 2 for an invalid setting, another
-    /// node's data directory or a node that is already running. Errors are printed as one line on standard error.
+    /// node's data directory, an unsupported cluster version or a node that is already running. Errors are printed as one line on
+    /// standard error.
     /// </summary>
     /// <param name="args"><c>--config FILE</c> and settings (<c>--RaftQueue:NodeId=2</c>).</param>
     public static async Task<int> RunAsync(string[] args, CancellationToken stop)
@@ -51,7 +53,7 @@ public static class RaftQueueServer
         await Task.WhenAny(stopRequest, host.Ended);
         if (!stopRequest.IsCompleted && await host.Ended is { } reason)
         {
-            if (reason is NodeStartException)
+            if (reason is NodeStartException or UnsupportedVersionException)
                 return await ExitAsync(UsageError, reason.Message);
             // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
             return await ExitAsync(

@@ -9,15 +9,19 @@ namespace RaftQueue.Transport;
 /// </summary>
 public sealed record Handshake : IControlMessage<Handshake>
 {
-    /// <summary>The protocol version of this build.</summary>
-    public const ushort CurrentProtocolVersion = 3;
-
     /// <summary>The maximum size of each string field.</summary>
     public const int MaxTextBytes = 1_000;
 
-    public ushort ProtocolVersion { get; init; } = CurrentProtocolVersion;
-
     public required string ClusterId { get; init; }
+
+    /// <summary>Gets the oldest cluster version that the sender supports.</summary>
+    public byte MinClusterVersion { get; init; } = ClusterVersions.Oldest;
+
+    /// <summary>Gets the newest cluster version that the sender supports.</summary>
+    public byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
+
+    /// <summary>Gets the sender's release, which is only displayed.</summary>
+    public string ReleaseVersion { get; init; } = Release.Version;
 
     public required int Shards { get; init; }
 
@@ -26,12 +30,6 @@ public sealed record Handshake : IControlMessage<Handshake>
     public required int HeartbeatMs { get; init; }
 
     public required int ElectionTimeoutMs { get; init; }
-
-    public byte EntryFormat { get; init; } = EntryHeader.CurrentFormat;
-
-    public byte ApplyLevel { get; init; } = EntryHeader.CurrentApplyLevel;
-
-    public byte CheckpointFormat { get; init; } = 1;
 
     public required NodeId Node { get; init; }
 
@@ -62,31 +60,27 @@ public sealed record Handshake : IControlMessage<Handshake>
     {
         NodeId node = theirs.Node;
         return Difference("ClusterId", mine.ClusterId, theirs.ClusterId, node)
-            ?? Difference("ProtocolVersion", mine.ProtocolVersion, theirs.ProtocolVersion, node)
+            ?? Versions(mine, theirs)
             ?? Address(mine, theirs)
             ?? Difference("Shards", mine.Shards, theirs.Shards, node)
             ?? Difference("Durability", mine.Durability, theirs.Durability, node)
             ?? Difference("HeartbeatMs", mine.HeartbeatMs, theirs.HeartbeatMs, node)
-            ?? Difference("ElectionTimeoutMs", mine.ElectionTimeoutMs, theirs.ElectionTimeoutMs, node)
-            ?? Difference("EntryFormat", mine.EntryFormat, theirs.EntryFormat, node)
-            ?? Difference("ApplyLevel", mine.ApplyLevel, theirs.ApplyLevel, node)
-            ?? Difference("CheckpointFormat", mine.CheckpointFormat, theirs.CheckpointFormat, node);
+            ?? Difference("ElectionTimeoutMs", mine.ElectionTimeoutMs, theirs.ElectionTimeoutMs, node);
     }
 
-    static int IControlMessage<Handshake>.FieldCount => 16;
+    static int IControlMessage<Handshake>.FieldCount => 15;
 
     static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
         new()
         {
             ClusterId = reader.ReadText(),
-            ProtocolVersion = reader.ReadUInt16(),
+            MinClusterVersion = reader.ReadByte(),
+            MaxClusterVersion = reader.ReadByte(),
+            ReleaseVersion = reader.ReadText(),
             Shards = reader.ReadInt32(),
             Durability = reader.ReadText(),
             HeartbeatMs = reader.ReadInt32(),
             ElectionTimeoutMs = reader.ReadInt32(),
-            EntryFormat = reader.ReadByte(),
-            ApplyLevel = reader.ReadByte(),
-            CheckpointFormat = reader.ReadByte(),
             Node = new NodeId(reader.ReadInt32()),
             Incarnation = new Incarnation(reader.ReadUInt64()),
             Target = new NodeId(reader.ReadInt32()),
@@ -99,14 +93,13 @@ public sealed record Handshake : IControlMessage<Handshake>
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {
         writer.Write(ClusterId);
-        writer.Write(ProtocolVersion);
+        writer.Write(MinClusterVersion);
+        writer.Write(MaxClusterVersion);
+        writer.Write(ReleaseVersion);
         writer.Write(Shards);
         writer.Write(Durability);
         writer.Write(HeartbeatMs);
         writer.Write(ElectionTimeoutMs);
-        writer.Write(EntryFormat);
-        writer.Write(ApplyLevel);
-        writer.Write(CheckpointFormat);
         writer.Write(Node.Value);
         writer.Write(Incarnation.Value);
         writer.Write(Target.Value);
@@ -120,6 +113,14 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     private static string? Difference<T>(string setting, T mine, T theirs, NodeId node)
         where T : IEquatable<T> => mine.Equals(theirs) ? null : $"{setting} is {mine} here and {theirs} on node {node}";
+
+    private static string? Versions(Handshake mine, Handshake theirs) =>
+        mine.MinClusterVersion <= theirs.MaxClusterVersion && theirs.MinClusterVersion <= mine.MaxClusterVersion
+            ? null
+            : $"this node runs {mine.DescribeRelease()}, but node {theirs.Node} runs {theirs.DescribeRelease()}";
+
+    private string DescribeRelease() =>
+        $"RaftQueue {ReleaseVersion} with {ClusterVersions.Describe(MinClusterVersion, MaxClusterVersion)}";
 
     private static string? Address(Handshake mine, Handshake theirs)
     {

@@ -18,7 +18,7 @@ internal static class Entries
         frame.Write(bytes.AsSpan(EntryHeader.Size));
         new EntryHeader(
             EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
+            ClusterVersions.Newest,
             Shard,
             1,
             new Term(term),

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Tests.Support;
 
 public static class Entries
 {
-    public static byte[] Build(long index, long timestampMs, IReadOnlyList<Command> commands)
+    public static byte[] Build(long index, long timestampMs, IReadOnlyList<Command> commands, byte clusterVersion = ClusterVersions.Newest)
     {
         int length = commands.Sum(command => CommandFrame.HeaderSize + command.Body.Length);
         byte[] entry = new byte[EntryHeader.Size + length];
@@ -13,7 +13,7 @@ public static class Entries
             at += new CommandFrame((ushort)command.Type, command.Origin, command.Number, command.Body).Write(entry.AsSpan(at));
         var header = new EntryHeader(
             EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
+            clusterVersion,
             new ShardId(0),
             commands.Count,
             new Term(1),

@@ -116,7 +116,7 @@ internal sealed class JobWorkload : IDisposable
         int length = frame.Write(entry.AsSpan(EntryHeader.Size));
         var header = new EntryHeader(
             EntryHeader.CurrentFormat,
-            EntryHeader.CurrentApplyLevel,
+            ClusterVersions.Newest,
             new ShardId(0),
             1,
             new Term(1),

@@ -8,7 +8,14 @@ public sealed record ClusterInfo
     /// <summary>The id of the node that responded.</summary>
     public int NodeId { get; init; }
 
+    /// <summary>The release that the responding node runs.</summary>
     public string? Version { get; init; }
+
+    /// <summary>
+    /// The version at which the node applies the log, or null while it has no state. See
+    /// <see cref="RaftQueueClient.UpgradeClusterAsync"/>.
+    /// </summary>
+    public int? ClusterVersion { get; init; }
 
     /// <summary>
     /// The node's <c>Durability</c> setting: <c>quorum-fsync</c> if a write is acknowledged once a majority has synced it to

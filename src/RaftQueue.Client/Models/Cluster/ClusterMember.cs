@@ -18,4 +18,10 @@ public sealed record ClusterMember
     public TimeSpan? Lag { get; init; }
 
     public bool Reachable { get; init; }
+
+    /// <summary>The release that the member runs, or null if it is not reachable.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>The newest cluster version that the member supports, or null if it is not reachable.</summary>
+    public int? MaxClusterVersion { get; init; }
 }

@@ -15,7 +15,7 @@ export function Cluster() {
   const isLost = connection.unreachableSince !== null;
   return html`
     <${Heading} title="Cluster"><span
-      class="quiet">${cluster.clusterId}, version ${cluster.version}, as seen by node ${cluster.nodeId}</span><//>
+      class="quiet">${cluster.clusterId}, cluster version ${cluster.clusterVersion ?? 'unknown'}, as seen by node ${cluster.nodeId}</span><//>
     <div role="status">
       ${found.map(({ title, advice, bad }) =>
         html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}
@@ -61,6 +61,7 @@ function Node({ cluster, shard, member, isLost }) {
         <small>${isOwn
           ? 'Serving this dashboard'
           : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`}</small>
+        ${member.version && html`<div><small>Version ${member.version}</small></div>`}
       </div>
     </li>`;
 }

@@ -12,8 +12,8 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Administration;
 
 /// <summary>
-/// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c> and <c>DELETE /v1/cluster/members/{id}</c>. All shards are
-/// changed concurrently. Repeating a request is safe, and finishes a change that was only partly applied.
+/// <c>POST /v1/cluster/leader</c>, <c>POST /v1/cluster/members</c>, <c>DELETE /v1/cluster/members/{id}</c> and
+/// <c>POST /v1/cluster/upgrade</c>. Repeating a request is safe, and finishes a change that only some shards have applied.
 /// </summary>
 internal static class ClusterChangeEndpoints
 {
@@ -22,6 +22,7 @@ internal static class ClusterChangeEndpoints
         routes.MapPost("/v1/cluster/leader", server.Handle(WorkLane.Finishing, LeadAsync));
         routes.MapPost("/v1/cluster/members", server.Handle(WorkLane.Finishing, AddAsync));
         routes.MapDelete("/v1/cluster/members/{id}", server.Handle(WorkLane.Finishing, RemoveAsync));
+        routes.MapPost("/v1/cluster/upgrade", server.Handle(WorkLane.Finishing, UpgradeAsync));
     }
 
     private static async Task<Problem?> LeadAsync(RequestContext context)
@@ -76,6 +77,39 @@ internal static class ClusterChangeEndpoints
         if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
             return refused;
         return await context.WriteAsync(StatusCodes.Status202Accepted, new JsonObject { ["id"] = id });
+    }
+
+    private static async Task<Problem?> UpgradeAsync(RequestContext context)
+    {
+        if (await context.ReceiveNoFieldsAsync() is { } error)
+            return error;
+        context.ReleaseScratch();
+        (ClusterChangeResult result, byte version) = await ClusterUpgrade.RunAsync(context.Server.Node);
+        if (result == ClusterChangeResult.Unsupported)
+            return WrongState($"The cluster version cannot be raised to {version}: {Unsupported(context, version)}.");
+        return Refusal(context, new ClusterChange(ClusterChangeKind.Upgrade, NodeId.None), result)
+            ?? await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["clusterVersion"] = (int)version });
+    }
+
+    /// <summary>Describes the members that prevent an upgrade, as far as this node knows them.</summary>
+    private static string Unsupported(RequestContext context, byte version)
+    {
+        string[] reasons =
+        [
+            .. context
+                .Server.Node.Status()
+                .Shards.SelectMany(shard => shard.Members)
+                .DistinctBy(member => member.Id)
+                .Where(member => !(member.MaxClusterVersion >= version))
+                .Select(member =>
+                    member.Reachable
+                        ? $"node {member.Id} runs RaftQueue {member.Version}, which supports up to {member.MaxClusterVersion}"
+                        : $"node {member.Id} is unreachable"
+                ),
+        ];
+        return reasons.Length == 0
+            ? "the leader cannot reach every member. Send the request to the leader to see which one"
+            : $"{string.Join("; ", reasons)}. Start the new release on every member, or remove members that are permanently gone";
     }
 
     /// <summary>Applies a change to the given shards. Returns null if it succeeded in all of them.</summary>

@@ -17,8 +17,6 @@ namespace RaftQueue.Server.Administration;
 /// </summary>
 internal static class ClusterEndpoints
 {
-    private static readonly string Version = typeof(ClusterEndpoints).Assembly.GetName().Version?.ToString(3) ?? "0.0.0";
-
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
         routes.MapGetAndHead("/v1/cluster", server.Handle(WorkLane.Status, GetAsync));
 
@@ -58,7 +56,8 @@ internal static class ClusterEndpoints
         {
             ["clusterId"] = status.ClusterId,
             ["nodeId"] = status.NodeId.Value,
-            ["version"] = Version,
+            ["version"] = Release.Version,
+            ["clusterVersion"] = status.ClusterVersion == ClusterVersions.None ? null : (int?)status.ClusterVersion,
             ["durability"] = durability,
             ["peerCertificateExpiresAt"] = certificateExpiresAt is { } expiresAt
                 ? JsonReply.Time(expiresAt.ToUnixTimeMilliseconds())
@@ -100,6 +99,8 @@ internal static class ClusterEndpoints
                 ["matchIndex"] = member.MatchIndex.Value,
                 ["lagMs"] = member.LagMs,
                 ["reachable"] = member.Reachable,
+                ["version"] = member.Version,
+                ["maxClusterVersion"] = (int?)member.MaxClusterVersion,
             }),
             ["transfer"] = shard.Transfer is not { } transfer
                 ? null

@@ -22,6 +22,7 @@ internal static class ClusterCommand
         command.Add(ClusterMembersCommand.BuildAdd());
         command.Add(ClusterMembersCommand.BuildRemove());
         command.Add(ClusterLeaderCommand.Build());
+        command.Add(ClusterUpgradeCommand.Build());
         return command;
     }
 
@@ -44,6 +45,7 @@ internal static class ClusterCommand
     private static void Write(ClusterInfo cluster, ClusterInfo[] views)
     {
         Console.Out.WriteLine($"cluster {cluster.ClusterId}, as seen by node {cluster.NodeId} (version {cluster.Version})");
+        WriteClusterVersion(cluster);
         foreach (ShardInfo shard in cluster.Shards)
         {
             string leader = shard.Leader is { } id ? $"node {id}" : "unknown";
@@ -69,7 +71,7 @@ internal static class ClusterCommand
             ShardInfo? atLeader = views
                 .SelectMany(node => node.Shards)
                 .FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
-            var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE");
+            var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE", "VERSION");
             foreach (ClusterMember member in shard.Members)
             {
                 ClusterMember? known =
@@ -80,7 +82,8 @@ internal static class ClusterCommand
                     member.Http ?? "-",
                     known?.MatchIndex is { } match ? $"{match}" : "-",
                     known is { Reachable: true, Lag: { } lag } ? $"{lag.TotalMilliseconds:0} ms" : "-",
-                    member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red)
+                    member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red),
+                    member.Version ?? "-"
                 );
             }
 
@@ -88,6 +91,19 @@ internal static class ClusterCommand
             if (atLeader is null && shard.Leader is not null)
                 Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
         }
+    }
+
+    private static void WriteClusterVersion(ClusterInfo cluster)
+    {
+        if (cluster.ClusterVersion is not { } version)
+            return;
+        ClusterMember[] members = [.. cluster.Shards.SelectMany(shard => shard.Members).DistinctBy(member => member.Id)];
+        int[] behind = [.. members.Where(member => !(member.MaxClusterVersion > version)).Select(member => member.Id)];
+        string next =
+            behind.Length == members.Length ? ""
+            : behind.Length == 0 ? "; every node supports a newer one, so you can run 'raftqueue cluster upgrade'"
+            : $"; an upgrade is waiting for node {string.Join(", node ", behind)}";
+        Console.Out.WriteLine($"cluster version {version}{next}");
     }
 
     private static void Write(string what, StateTransfer pages) =>

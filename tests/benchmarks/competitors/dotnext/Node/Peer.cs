@@ -93,7 +93,8 @@ internal sealed class Peer
             LogIndex.Zero.Next,
             DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             entry,
-            commandCount: 1
+            commandCount: 1,
+            ClusterVersions.Newest
         );
         State.Expect(request);
         try

@@ -1,0 +1,37 @@
+namespace RaftQueue.Primitives;
+
+/// <summary>
+/// The cluster versions that this release supports. A cluster version identifies the rules by which the log is applied: the
+/// commands, their results and every byte that they write to pages. See docs/decisions/0019-cluster-versions.md.
+/// </summary>
+public static class ClusterVersions
+{
+    /// <summary>The version of a state to which no entry has been applied, and of an entry that introduces no version.</summary>
+    public const byte None = 0;
+
+    /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
+    public const byte Newest = 2;
+
+    /// <summary>The version before <see cref="Newest"/>, at which the cluster runs during a rolling upgrade.</summary>
+    public const byte Oldest = Newest > 1 ? Newest - 1 : Newest;
+
+    /// <summary>Requires that a node whose newest version is <paramref name="max"/> can use data of a version.</summary>
+    /// <exception cref="UnsupportedVersionException">The version is too new or too old.</exception>
+    public static void RequireSupported(byte version, byte max)
+    {
+        if (version > max)
+            throw new UnsupportedVersionException(
+                $"the data has cluster version {version}, but RaftQueue {Release.Version} supports {Describe(Oldest, max)}. "
+                    + "Use a newer release; an upgraded cluster cannot be downgraded."
+            );
+        if (version < Oldest)
+            throw new UnsupportedVersionException(
+                $"the data has cluster version {version}, but RaftQueue {Release.Version} supports {Describe(Oldest, max)}. "
+                    + "Use a release that supports this version, and run 'raftqueue cluster upgrade' with it first."
+            );
+    }
+
+    /// <summary>Describes a range of versions for a message, for example "cluster versions 1 and 2".</summary>
+    public static string Describe(byte min, byte max) =>
+        min == max ? $"only cluster version {max}" : $"cluster versions {min} {(max == min + 1 ? "and" : "to")} {max}";
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
@@ -5,6 +7,19 @@ namespace RaftQueue.Server.Tests.Http;
 /// <summary>Tests leadership and membership changes on a single-node cluster.</summary>
 public sealed class ClusterChangesTests(TestNode node) : IClassFixture<TestNode>
 {
+    [Fact]
+    public async Task ANewClusterHasTheNewestVersionAndAnUpgradeChangesNothing()
+    {
+        Reply upgrade = await node.Http.PostAsync("/v1/cluster/upgrade", "{}");
+        Assert.Equal((200, $$"""{"clusterVersion":{{ClusterVersions.Newest}}}"""), (upgrade.Status, upgrade.Text));
+        JsonNode cluster = (await node.Http.GetReplyAsync("/v1/cluster")).Json;
+        JsonNode member = cluster["shards"]![0]!["members"]![0]!;
+        Assert.Equal(ClusterVersions.Newest, (int)cluster["clusterVersion"]!);
+        Assert.Equal(ClusterVersions.Newest, (int)member["maxClusterVersion"]!);
+        Assert.Equal(Release.Version, (string?)member["version"]);
+        Assert.Equal(["/to"], (await node.Http.PostAsync("/v1/cluster/upgrade", """{"to":1}""")).Pointers);
+    }
+
     [Theory]
     [InlineData("""{"to":1}""", 200, null)]
     [InlineData("""{"to":1,"shard":0}""", 200, null)]

@@ -1,0 +1,26 @@
+using RaftQueue.Upgrade;
+
+if (args is not [string previous, string current, string directory])
+{
+    Console.Error.WriteLine("usage: PREVIOUS_PROGRAM CURRENT_PROGRAM DIRECTORY (see run.sh)");
+    return 2;
+}
+
+var checks = new Checks();
+using (var upgrade = new RollingUpgrade(previous, current, directory, checks))
+{
+    try
+    {
+        await upgrade.RunAsync();
+    }
+    catch (Exception exception)
+    {
+        checks.That("the upgrade runs to its end", false, exception.ToString());
+    }
+
+    if (checks.Failed > 0)
+        upgrade.PrintLogs();
+}
+
+Console.WriteLine($"{checks.Passed} passed, {checks.Failed} failed");
+return checks.Failed == 0 ? 0 : 1;

@@ -1,0 +1,193 @@
+using System.Text.Json;
+using RaftQueue.Client;
+using RaftQueue.Harness;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Upgrade;
+
+/// <summary>The steps of the upgrade. After each one, jobs must flow and the nodes must have the same state.</summary>
+internal sealed class RollingUpgrade : IDisposable
+{
+    private const int Port = 18601;
+    private const int Shards = 3;
+
+    private readonly string _previous;
+    private readonly string _current;
+    private readonly Checks _checks;
+    private readonly ReleaseNode[] _nodes;
+    private readonly Cluster _cluster;
+    private readonly Orders _orders;
+    private readonly RaftQueueClient[] _clients;
+
+    public RollingUpgrade(string previous, string current, string directory, Checks checks)
+    {
+        (_previous, _current, _checks) = (previous, current, checks);
+        NodeEndpoints[] endpoints = [.. Enumerable.Range(Port, 3).Select(port => new NodeEndpoints("127.0.0.1", port, port + 1000))];
+        _nodes = [.. Enumerable.Range(1, 3).Select(id => new ReleaseNode(directory, id, endpoints, Shards) { Program = previous })];
+        _cluster = new Cluster(_nodes);
+        _orders = new Orders([.. _nodes.Select(node => node.Address)]);
+        _clients = [.. _nodes.Select(node => new RaftQueueClient(node.Address))];
+    }
+
+    public async Task RunAsync()
+    {
+        _cluster.Start();
+        await _orders.StartAsync();
+        await StepAsync("all nodes run the previous release", leader: 2);
+
+        await RestartAsync(1, _current);
+        await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
+        await StepAsync("node 1 leads the previous release", leader: 1);
+        await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
+
+        await RestartAsync(3, _previous, losesData: true);
+        await RestartAsync(2, _current, losesData: true);
+        await StepAsync("nodes 3 and 2 lose their data and fetch it, each with another release", leader: 3);
+        await ExpectRejectedUpgradeAsync(via: 3, blockedBy: [3]);
+
+        await RestartAsync(1, _previous, signal: Signals.Kill);
+        await StepAsync("node 1 is killed and rolled back", leader: 1);
+        await RestartAsync(1, _current);
+        await RestartAsync(3, _current);
+        await StepAsync("all nodes run this release", leader: 2);
+        await ExpectVersionAsync("the cluster version has not risen by itself", ClusterVersions.Oldest);
+
+        _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.Newest);
+        await StepAsync("the cluster version is raised", leader: 1);
+        await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.Newest);
+        _checks.That("no node failed", _nodes.All(node => node.IsRunning && !Log(node).Contains("raftqueue: ", StringComparison.Ordinal)));
+
+        ExpectRejectedRollback(3);
+        await StepAsync("node 3 runs this release again", leader: 3);
+        await _orders.FinishAsync(_checks);
+    }
+
+    public void PrintLogs()
+    {
+        foreach (ReleaseNode node in _nodes.Where(node => File.Exists(node.LogFile)))
+            Console.WriteLine($"-- node {node.Id}\n{string.Join('\n', Log(node).Split('\n').TakeLast(40))}");
+    }
+
+    public void Dispose()
+    {
+        _cluster.Dispose();
+        _orders.Dispose();
+        foreach (RaftQueueClient client in _clients)
+            client.Dispose();
+    }
+
+    private static string Log(ClusterNode node) => File.ReadAllText(node.LogFile);
+
+    private RaftQueueClient Client(int id) => _clients[id - 1];
+
+    private async Task RestartAsync(int id, string program, bool losesData = false, int signal = Signals.Terminate)
+    {
+        ReleaseNode node = _nodes[id - 1];
+        node.Send(signal);
+        node.WaitForExit();
+        if (losesData)
+            Directory.Delete(node.DataDirectory, recursive: true);
+        node.Program = program;
+        Cluster.Start(node, Wait.Timeout);
+        // A node that lost its data is ready as a learner, but the next node may stop only once there are three voters again.
+        if (!await Wait.UntilAsync(async () => HasThreeVoters(await Client(id).GetClusterAsync())))
+            throw new IOException($"Node {id} did not become a voter.");
+    }
+
+    private static bool HasThreeVoters(ClusterInfo cluster) =>
+        cluster.Shards.All(shard => shard.Members.Count(member => member is { Role: "voter", Reachable: true }) == 3);
+
+    /// <summary>
+    /// Runs the load under one leader, then takes a checkpoint. The nodes compare the pages of that checkpoint with each other,
+    /// and one that differs exits with a message.
+    /// </summary>
+    private async Task StepAsync(string name, int leader)
+    {
+        bool leads = await Wait.UntilAsync(() => TryLeadAsync(leader));
+        bool advances = await _orders.AdvanceAsync();
+        await Client(leader).CheckpointAsync();
+        bool agrees = await HaveSameStateAsync();
+        _checks.That(name, leads && advances && agrees, $"leads: {leads}, jobs are done: {advances}, same state: {agrees}");
+    }
+
+    private async Task<bool> TryLeadAsync(int id)
+    {
+        try
+        {
+            await Client(id).TransferLeadershipAsync(id);
+            return true;
+        }
+        catch (RaftQueueException exception) when (exception.Code is "wrong_state" or "outcome_unknown")
+        {
+            return false; // the node is still catching up
+        }
+    }
+
+    private async Task<bool> HaveSameStateAsync()
+    {
+        foreach (ShardInfo shard in (await Client(1).GetClusterAsync()).Shards)
+        {
+            foreach (RaftQueueClient other in _clients.Skip(1))
+            {
+                string? hash = null;
+                await Wait.UntilAsync(async () => (hash = await HashAtAsync(other, shard.Id, shard.StateHash!.Index)) is not null);
+                if (hash != shard.StateHash!.Hash)
+                    return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static async Task<string?> HashAtAsync(RaftQueueClient node, int shard, long index)
+    {
+        using JsonDocument cluster = await node.GetJsonAsync($"v1/cluster?hashAt={index}");
+        return cluster.RootElement.GetProperty("shards")[shard].TryGetProperty("stateHash", out JsonElement hash)
+            ? hash.GetProperty("hash").GetString()
+            : null;
+    }
+
+    private async Task ExpectVersionAsync(string name, int version)
+    {
+        ClusterInfo[] views = await Task.WhenAll(_clients.Select(client => client.GetClusterAsync()));
+        _checks.That(name, views.All(view => view.ClusterVersion == version), string.Join(", ", views.Select(view => view.ClusterVersion)));
+    }
+
+    private async Task ExpectRejectedUpgradeAsync(int via, int[] blockedBy)
+    {
+        string response;
+        try
+        {
+            response = $"version {await Client(via).UpgradeClusterAsync()}";
+        }
+        catch (RaftQueueException exception)
+        {
+            response = $"{exception.Code}: {exception.Message}";
+        }
+
+        IEnumerable<int> named = Enumerable.Range(1, 3).Where(id => response.Contains($"node {id} runs", StringComparison.Ordinal));
+        _checks.That(
+            $"node {via} rejects the upgrade because of node {string.Join(" and ", blockedBy)}",
+            response.StartsWith("wrong_state", StringComparison.Ordinal) && named.SequenceEqual(blockedBy),
+            response
+        );
+    }
+
+    private void ExpectRejectedRollback(int id)
+    {
+        ReleaseNode node = _nodes[id - 1];
+        node.Send(Signals.Terminate);
+        node.WaitForExit();
+        node.Program = _previous;
+        node.Start();
+        int code = node.WaitForExit();
+        string last = Log(node).Split('\n').LastOrDefault(line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)) ?? "";
+        _checks.That(
+            "after the upgrade, the previous release refuses the data directory and names the version",
+            code == 2 && last.Contains($"the data has cluster version {ClusterVersions.Newest}", StringComparison.Ordinal),
+            $"exit code {code}: {last}"
+        );
+        node.Program = _current;
+        Cluster.Start(node, Wait.Timeout);
+    }
+}

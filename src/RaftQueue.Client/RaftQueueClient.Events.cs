@@ -36,20 +36,21 @@ public sealed partial class RaftQueueClient
                 .ConfigureAwait(false);
             using var reader = new StreamReader(response.Stream!);
             string? id = after;
-            bool isGap = false;
+            string? type = null;
             while (await ReadLineAsync(reader, cancellationToken).ConfigureAwait(false) is { } line)
             {
                 if (line.StartsWith("id: ", StringComparison.Ordinal))
                     id = line[4..];
-                if (line == "event: gap")
-                    isGap = true;
-                if (line.StartsWith("data: ", StringComparison.Ordinal))
+                if (line.StartsWith("event: ", StringComparison.Ordinal))
+                    type = line[7..];
+                // Events of other types come from a newer server and are skipped.
+                if (type is null or "message" or "gap" && line.StartsWith("data: ", StringComparison.Ordinal))
                 {
                     after = id;
                     yield return JsonSerializer.Deserialize(line.AsSpan(6), ClientJson.Default.JobEvent)! with
                     {
                         Id = id!,
-                        IsGap = isGap,
+                        IsGap = type is "gap",
                     };
                 }
 
@@ -57,7 +58,7 @@ public sealed partial class RaftQueueClient
                     continue;
                 // The server also sends ids without an event, to mark how far it has scanned. A reconnect resumes from there.
                 after = id;
-                isGap = false;
+                type = null;
             }
 
             await Task.Delay(ReconnectDelay, cancellationToken).ConfigureAwait(false);

@@ -256,7 +256,7 @@ public sealed class WatchTests
             {
                 byte[] reply = [.. request];
                 reply[0] = (byte)NodeMessageKind.HashReply;
-                Span<byte> hash = reply.AsSpan(1 + sizeof(ulong));
+                Span<byte> hash = reply.AsSpan(ForwardBytes.NumbersOffset + sizeof(ulong));
                 BinaryPrimitives.WriteUInt64LittleEndian(hash, BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ change);
                 peer.Handler!.Received(node.Id, FrameKind.Forward, new ShardId(0), reply);
                 peer.Handler.EndOfBatch();

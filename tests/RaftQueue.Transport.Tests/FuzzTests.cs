@@ -78,9 +78,8 @@ public sealed class FuzzTests
     [InlineData("92c0c0")]
     [InlineData("93c0c0c0")]
     [InlineData("9300c290")] // a hello with an empty handshake
-    [InlineData("9204a0")] // a goodbye with an unknown cause
     [InlineData("920000c0")] // a transfer request with a trailing byte
-    [InlineData("9605a1630206c4020000c0")] // a bootstrap response without its list of states
+    [InlineData("96cd0100a1630206c4020000c0")] // a bootstrap response without its list of states
     [InlineData("ddffffffff")]
     [InlineData("dd7fffffff00")]
     [InlineData("df7fffffff00")]

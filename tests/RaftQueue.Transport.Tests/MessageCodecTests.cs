@@ -13,7 +13,7 @@ public sealed class MessageCodecTests
         Prop.ForAll(Wire.Messages.ArrayOf().ToArbitrary(), messages =>
             {
                 byte[] payload = Encode(messages);
-                Assert.Equal(4 + messages.Sum(MessageCodec.EncodedBytes), payload.Length);
+                Assert.Equal(8 + messages.Sum(MessageCodec.EncodedBytes), payload.Length);
                 var read = new List<Message> { new() };
                 Assert.True(MessageCodec.TryDecode(payload, read));
                 Assert.Equal(messages.Length, read.Count - 1);
@@ -105,7 +105,7 @@ public sealed class MessageCodecTests
                 ApplyStuckMs = stuckMs,
             },
         ]);
-        Assert.Equal(onTheWire, System.Buffers.Binary.BinaryPrimitives.ReadInt64LittleEndian(payload.AsSpan(4 + 48)));
+        Assert.Equal(onTheWire, System.Buffers.Binary.BinaryPrimitives.ReadInt64LittleEndian(payload.AsSpan(8 + 48)));
         var read = new List<Message>();
         Assert.True(MessageCodec.TryDecode(payload, read));
         Assert.Equal(stuckMs, read[0].ApplyStuckMs);
@@ -115,7 +115,7 @@ public sealed class MessageCodecTests
     public void AnImpossibleCountCausesNoLargeAllocation()
     {
         byte[] payload = Encode([Append(new LogIndex(5), Wire.Entry(new ShardId(2), new LogIndex(6), 10))]);
-        System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(16), int.MaxValue);
+        System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(8 + 12), int.MaxValue);
 
         // Take the minimum of three rounds, because the runtime may allocate once on this thread when it compiles code. If the
         // decoder itself allocated, every round would show it.

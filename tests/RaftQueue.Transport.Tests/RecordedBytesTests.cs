@@ -1,10 +1,9 @@
+using RaftQueue.Consensus;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport.Tests;
 
-/// <summary>
-/// Pins the wire format of control messages. Other versions must be able to decode them in order to report which setting differs.
-/// </summary>
+/// <summary>Pins the wire format, which nodes of different releases exchange during a rolling upgrade.</summary>
 public sealed class RecordedBytesTests
 {
     private static readonly Handshake s_handshake = new()
@@ -63,7 +62,7 @@ public sealed class RecordedBytesTests
             States = [7, 0, 0],
         };
         string hex = "9605a16303cf8000000000000000c40301000193070000";
-        Assert.Equal(hex, Hex(response));
+        AssertFrozen(hex, Wire.Encode(response));
         Assert.True(BootstrapResponse.TryDecode(Convert.FromHexString(hex), out BootstrapResponse? read));
         Assert.Equal(response.BlankShards, read.BlankShards);
         Assert.Equal(response.States, read.States);
@@ -81,7 +80,7 @@ public sealed class RecordedBytesTests
     public void TransferHeadKeepsItsBytes()
     {
         string hex = "9201c403010203";
-        Assert.Equal(hex, Hex(new TransferHead(TransferOutcome.NotAvailable, new byte[] { 1, 2, 3 })));
+        AssertFrozen(hex, Wire.Encode(new TransferHead(TransferOutcome.NotAvailable, new byte[] { 1, 2, 3 })));
         Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out TransferHead? read));
         Assert.Equal(TransferOutcome.NotAvailable, read.Outcome);
         Assert.Equal([1, 2, 3], read.Info.ToArray());
@@ -91,7 +90,7 @@ public sealed class RecordedBytesTests
     public void PageRequestKeepsItsBytes()
     {
         string hex = "9192930007cf00000001000000009303cd010005";
-        Assert.Equal(hex, Hex(new PageRequest([new PageName(0, 7, 1UL << 32), new PageName(3, 256, 5)])));
+        AssertFrozen(hex, Wire.Encode(new PageRequest([new PageName(0, 7, 1UL << 32), new PageName(3, 256, 5)])));
         Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9191930007cf0000000100000000"), out PageRequest? read));
         Assert.Equal([new PageName(0, 7, 1UL << 32)], read.Names);
     }
@@ -100,20 +99,109 @@ public sealed class RecordedBytesTests
     public void PageResponseKeepsItsBytes()
     {
         string hex = "92c4020100c403010203";
-        Assert.Equal(hex, Hex(new PageResponse([true, false], new byte[] { 1, 2, 3 })));
+        AssertFrozen(hex, Wire.Encode(new PageResponse([true, false], new byte[] { 1, 2, 3 })));
         Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out PageResponse? read));
         Assert.Equal([true, false], read.Found);
         Assert.Equal([1, 2, 3], read.Contents.ToArray());
     }
 
+    [Fact]
+    public void FrameKeepsItsBytes()
+    {
+        byte[] frame = [.. new byte[FrameHeader.Size], 0xab, 0xcd];
+        var header = new FrameHeader(
+            FrameKind.Forward,
+            FrameFlags.Urgent,
+            new ShardId(3),
+            2,
+            new Incarnation(100),
+            new Incarnation(200)
+        );
+        header.Seal(frame);
+        AssertFrozen("7251 14 04 0300 0000 02000000 6400000000000000 c800000000000000 55d570ad abcd", frame);
+        Assert.True(FrameHeader.TryRead(frame, out FrameHeader read));
+        Assert.Equal(header, read);
+    }
+
+    [Fact]
+    public void KindsKeepTheirNumbers()
+    {
+        FrameKind[] frames =
+        [
+            FrameKind.Hello,
+            FrameKind.HelloReply,
+            FrameKind.BootstrapRequest,
+            FrameKind.BootstrapResponse,
+            FrameKind.Ping,
+            FrameKind.Pong,
+            FrameKind.Raft,
+            FrameKind.Forward,
+            FrameKind.TransferRequest,
+            FrameKind.TransferHead,
+            FrameKind.PageRequest,
+            FrameKind.PageResponse,
+            FrameKind.Goodbye,
+        ];
+        AssertFrozen("01 02 03 04 05 06 0a 14 1e 1f 20 21 28", [.. frames.Select(kind => (byte)kind)]);
+        MessageKind[] messages =
+        [
+            MessageKind.PreVote,
+            MessageKind.PreVoteReply,
+            MessageKind.Vote,
+            MessageKind.VoteReply,
+            MessageKind.Append,
+            MessageKind.AppendReply,
+            MessageKind.Heartbeat,
+            MessageKind.HeartbeatReply,
+            MessageKind.TimeoutNow,
+            MessageKind.CheckpointOffer,
+        ];
+        AssertFrozen("01 02 03 04 05 06 07 08 09 0a", [.. messages.Select(kind => (byte)kind)]);
+    }
+
+    [Fact]
+    public void RaftMessageKeepsItsBytes()
+    {
+        const string Hex =
+            "0100 0100 5000 0000 06 05 0200 03000000 04000000 00000000 0500000000000000 0600000000000000 0700000000000000"
+            + "0800000000000000 0900000000000000 0a00000000000000 0b00000000000000 0c00000000000000";
+        var message = new Message
+        {
+            Kind = MessageKind.AppendReply,
+            Reject = true,
+            Unfit = true,
+            Shard = new ShardId(2),
+            From = new NodeId(3),
+            To = new NodeId(4),
+            Term = new Term(5),
+            Index = new LogIndex(6),
+            LogTerm = new Term(7),
+            Commit = new LogIndex(8),
+            HintIndex = new LogIndex(9),
+            HintTerm = new Term(10),
+            Context = 11,
+            WallUnixMs = 12,
+        };
+        byte[] payload = MessageCodecTests.Encode([message]);
+        AssertFrozen(Hex, payload);
+        var read = new List<Message>();
+        Assert.True(MessageCodec.TryDecode(payload, read));
+        AssertFrozen(Hex, MessageCodecTests.Encode(read));
+    }
+
     private static void AssertBytes<T>(string hex, T message)
         where T : class, IControlMessage<T>
     {
-        Assert.Equal(hex, Hex(message));
+        AssertFrozen(hex, Wire.Encode(message));
         Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString(hex), out T? read));
         Assert.Equal(message, read);
     }
 
-    private static string Hex<T>(T message)
-        where T : IControlMessage<T> => Convert.ToHexString(Wire.Encode(message)).ToLowerInvariant();
+    private static void AssertFrozen(string hex, byte[] actual) =>
+        Assert.True(
+            actual.AsSpan().SequenceEqual(Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal))),
+            "These bytes are frozen, because earlier releases exchange them with this one. A format may only grow as "
+                + "docs/formats.md describes, and the recorded bytes must remain readable."
+                + $"\nRecorded: {hex}\nActual: {Convert.ToHexStringLower(actual)}"
+        );
 }

@@ -65,6 +65,8 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
         Add(new Event("received", peer, $"shard {shard}", kind, payload.ToArray()), connects: null);
     }
 
+    public void UnknownFrameIgnored(NodeId peer, FrameKind kind) => Add(new Event("ignored", peer, "", kind, []), connects: null);
+
     public BootstrapResponse RespondToBootstrap() => BootstrapReply;
 
     public Handshake OurHandshake(NodeId target) => handshake(target);
@@ -99,7 +101,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
 
     private void Add(Event item, bool? connects)
     {
-        bool ofPeer = item.Peer is not null && item.What is not ("refused" or "called" or "runs already");
+        bool ofPeer = item.Peer is not null && item.What is not ("refused" or "called" or "runs already" or "ignored");
         if (ofPeer && _inside.AddOrUpdate(item.Peer!.Value, 1, (_, inside) => inside + 1) != 1)
             Violation ??= "calls for one peer overlap";
         lock (_lock)

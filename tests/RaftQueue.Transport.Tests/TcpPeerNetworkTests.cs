@@ -280,6 +280,8 @@ public sealed class TcpPeerNetworkTests
             network.Send(peer, kind, shard, urgent: false, payload.Span);
         }
 
+        public void UnknownFrameIgnored(NodeId peer, FrameKind kind) => Assert.Fail($"Unexpected frame of kind {kind}.");
+
         public BootstrapResponse RespondToBootstrap() => inner.RespondToBootstrap();
 
         public Handshake OurHandshake(NodeId target) => inner.OurHandshake(target);
@@ -299,6 +301,8 @@ public sealed class TcpPeerNetworkTests
 
         public void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload) =>
             throw new InvalidOperationException("a bug");
+
+        public void UnknownFrameIgnored(NodeId peer, FrameKind kind) => Assert.Fail($"Unexpected frame of kind {kind}.");
 
         public BootstrapResponse RespondToBootstrap() => throw new NotSupportedException();
 

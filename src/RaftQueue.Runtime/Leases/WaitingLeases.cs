@@ -30,7 +30,9 @@ internal sealed class WaitingLeases(NodeShared node)
     {
         using var buffer = new PooledBuffer(16);
         NodeMessageCodec.Write(buffer, NodeMessageKind.WaitingReply, number);
-        node.Network.Send(peer, FrameKind.Forward, new ShardId(0), urgent: false, buffer.WrittenSpan, LocalLeases());
+        byte[] leases = LocalLeases();
+        NodeMessageCodec.EndData(buffer, leases.Length);
+        node.Network.Send(peer, FrameKind.Forward, new ShardId(0), urgent: false, buffer.WrittenSpan, leases);
     }
 
     public void OnResponse(ulong number, ReadOnlyMemory<byte> leases)

@@ -119,6 +119,7 @@ internal sealed class ClusterChanges(NodeShared node)
         using var buffer = new PooledBuffer();
         NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, (ulong)change.Node.Value);
         buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
+        NodeMessageCodec.EndData(buffer);
         node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);
     }
 

@@ -2,77 +2,84 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Dispatches the non-Raft messages from peers and ignores malformed ones. Runs on the replica loop.</summary>
+/// <summary>
+/// Dispatches the non-Raft messages from peers. Every pattern accepts further numbers, which a newer release may append. Runs on
+/// the replica loop.
+/// </summary>
 internal static class NodeMessage
 {
-    private const int LeaseHeaderBytes = 1 + (2 * sizeof(ulong));
-    private const int ChangeHeaderBytes = 1 + (3 * sizeof(ulong));
-    private const int WaitingHeaderBytes = 1 + sizeof(ulong);
-
-    public static void Handle(ReplicaLoop loop, NodeId peer, ShardId shardId, ReadOnlyMemory<byte> payload, long nowMicroseconds)
+    /// <summary>Returns false if the message was ignored because it is malformed or has an unknown kind.</summary>
+    public static bool TryHandle(
+        ReplicaLoop loop,
+        NodeId peer,
+        ShardId shardId,
+        ReadOnlyMemory<byte> payload,
+        long nowMicroseconds
+    )
     {
-        if (shardId.Value >= loop.Shards.Count || payload.IsEmpty)
-            return;
+        if (
+            shardId.Value >= loop.Shards.Count
+            || !NodeMessageCodec.TryRead(payload, out NodeMessageKind kind, out ulong[] numbers, out ReadOnlyMemory<byte> data)
+        )
+            return false;
         ShardReplica shard = loop.Shard(shardId);
-        var kind = (NodeMessageKind)payload.Span[0];
-        ulong[] numbers = kind == NodeMessageKind.Commands ? [] : NodeMessageCodec.NumbersOf(payload.Span);
         switch (kind, numbers)
         {
             case (NodeMessageKind.Commands, _):
-                shard.Proposals.AddForwarded(peer, payload[1..]);
-                break;
-            case (NodeMessageKind.Rejected, [var reason, var number]):
-                shard.Router.Rejected(peer, (NotAppliedReason)reason, number);
-                break;
-            case (NodeMessageKind.ReadIndex, [var batch]):
+                shard.Proposals.AddForwarded(peer, data);
+                return true;
+            case (NodeMessageKind.Rejected, [var reason, var number, ..]):
+                shard.Router.Rejected(peer, ReasonOf(reason), number);
+                return true;
+            case (NodeMessageKind.ReadIndex, [var batch, ..]):
                 shard.Reads.OnRequest(peer, batch, nowMicroseconds);
-                break;
-            case (NodeMessageKind.ReadIndexReply, [var batch, var granted, <= long.MaxValue and var index]):
+                return true;
+            case (NodeMessageKind.ReadIndexReply, [var batch, var granted, <= long.MaxValue and var index, ..]):
                 shard.Reads.OnResponse(batch, granted == 1, new LogIndex((long)index), nowMicroseconds);
-                break;
+                return true;
             case (NodeMessageKind.Lease, [var number, <= NodeMessageCodec.MaxWaitMs and var waitMs, ..]):
-                HandleLease(loop, peer, shard, number, payload[LeaseHeaderBytes..], nowMicroseconds + ((long)waitMs * 1000));
-                break;
-            case (NodeMessageKind.LeaseEmpty, [var number, <= long.MaxValue and var index]):
+                HandleLease(loop, peer, shard, number, data, nowMicroseconds + ((long)waitMs * 1000));
+                return true;
+            case (NodeMessageKind.LeaseEmpty, [var number, <= long.MaxValue and var index, ..]):
                 shard.Router.OnLeaseEmpty(number, new LogIndex((long)index));
-                break;
-            case (NodeMessageKind.LeaseCancel, [var number]) when loop.IncarnationOf(peer) is { } origin:
-                shard.Apply.Post(() => shard.Apply.Leases.Cancel(origin, number));
-                break;
-            case (NodeMessageKind.HashWitness, [<= long.MaxValue and var index, _]):
+                return true;
+            case (NodeMessageKind.LeaseCancel, [var number, ..]):
+                if (loop.IncarnationOf(peer) is { } origin)
+                    shard.Apply.Post(() => shard.Apply.Leases.Cancel(origin, number));
+                return true;
+            case (NodeMessageKind.HashWitness, [<= long.MaxValue and var index, _, ..]):
                 shard.Apply.Post(() => shard.Apply.Hashes.OnQuery(peer, new LogIndex((long)index)));
-                break;
-            case (NodeMessageKind.HashReply, [<= long.MaxValue and var index, var hash]):
+                return true;
+            case (NodeMessageKind.HashReply, [<= long.MaxValue and var index, var hash, ..]):
                 loop.Hashes.OnHashResponse(shard, peer, new LogIndex((long)index), hash);
-                break;
+                return true;
             case (NodeMessageKind.CheckpointRoots, var roots):
                 loop.Hashes.OnRootsReported(shard, peer, roots);
-                break;
-            case (NodeMessageKind.Named, [var term, <= long.MaxValue and var index]):
+                return true;
+            case (NodeMessageKind.Named, [var term, <= long.MaxValue and var index, ..]):
                 loop.OnMembershipClaim(shard, peer, new Term((long)term), new LogIndex((long)index), nowMicroseconds);
-                break;
-            case (NodeMessageKind.Waiting, [var number]):
+                return true;
+            case (NodeMessageKind.Waiting, [var number, ..]):
                 loop.Waiting.OnQuery(peer, number);
-                break;
+                return true;
             case (NodeMessageKind.WaitingReply, [var number, ..]):
-                loop.Waiting.OnResponse(number, payload[WaitingHeaderBytes..]);
-                break;
-            case (NodeMessageKind.StepApplied, [<= long.MaxValue and var index]):
+                loop.Waiting.OnResponse(number, data);
+                return true;
+            case (NodeMessageKind.StepApplied, [<= long.MaxValue and var index, ..]):
                 shard.FollowerSteps.Applied(peer, new LogIndex((long)index), nowMicroseconds);
-                break;
+                return true;
             default:
-                HandleChange(loop, peer, shard, kind, numbers, payload.Span, nowMicroseconds);
-                break;
+                return TryHandleChange(loop, peer, shard, kind, numbers, data.Span, nowMicroseconds);
         }
     }
 
-    private static void HandleChange(
+    private static bool TryHandleChange(
         ReplicaLoop loop,
         NodeId peer,
         ShardReplica shard,
         NodeMessageKind kind,
         ulong[] numbers,
-        ReadOnlySpan<byte> payload,
+        ReadOnlySpan<byte> data,
         long nowMicroseconds
     )
     {
@@ -85,18 +92,38 @@ internal static class NodeMessage
                     number,
                     (ClusterChangeKind)change,
                     new NodeId((int)node),
-                    payload[ChangeHeaderBytes..],
+                    data,
                     nowMicroseconds
                 );
-                break;
-            case (NodeMessageKind.ChangeReply, [var number, <= byte.MaxValue and var result]):
-                loop.Changes.OnResponse(number, (ClusterChangeResult)result);
-                break;
-            case (NodeMessageKind.Removed, [<= long.MaxValue and var index]):
+                return true;
+            case (NodeMessageKind.ChangeReply, [var number, var result, ..]):
+                loop.Changes.OnResponse(number, ResultOf(result));
+                return true;
+            case (NodeMessageKind.Removed, [<= long.MaxValue and var index, ..]):
                 loop.Removal.OnRemovalNotice(shard, new LogIndex((long)index));
-                break;
+                return true;
+            default:
+                return false;
         }
     }
+
+    /// <summary>
+    /// Decodes the reason for a rejection. In every release, the message itself means that the request was not proposed, so an
+    /// unknown reason is still definite and is reported as a condition that the client can retry.
+    /// </summary>
+    private static NotAppliedReason ReasonOf(ulong reason) =>
+        reason is >= (ulong)NotAppliedReason.NoLeader and <= (ulong)NotAppliedReason.CannotRespond
+            ? (NotAppliedReason)reason
+            : NotAppliedReason.Overloaded;
+
+    /// <summary>
+    /// Decodes the result of a change. An unknown result proves neither success nor failure, so the change counts as in progress,
+    /// and its outcome is unknown unless a later reply decides it.
+    /// </summary>
+    private static ClusterChangeResult ResultOf(ulong result) =>
+        result <= byte.MaxValue && Enum.IsDefined((ClusterChangeResult)result)
+            ? (ClusterChangeResult)result
+            : ClusterChangeResult.InProgress;
 
     /// <summary>Registers a lease request that the peer forwarded for one of its clients.</summary>
     private static void HandleLease(

@@ -6,55 +6,73 @@ using RaftQueue.Transport;
 namespace RaftQueue.Runtime;
 
 /// <summary>Encodes and decodes the payloads of <see cref="NodeMessageKind"/> messages. Decoding never throws.</summary>
+/// <remarks>
+/// All kinds share one little-endian layout: kind u8, count of numbers u8, size of the data i32, the numbers as u64, and the
+/// data. A later release can append numbers, and bytes after the data, both of which earlier releases ignore.
+/// </remarks>
 internal static class NodeMessageCodec
 {
     /// <summary>The longest wait that a forwarded lease request may specify: one day.</summary>
     public const ulong MaxWaitMs = 86_400_000;
 
-    /// <summary>The maximum number of integer fields in a message. Any further ones are ignored.</summary>
-    private const int MaxNumbers = 2 * CheckpointRoots.MaxPositions;
+    private const int DataSizeOffset = 2;
+    private const int HeaderBytes = DataSizeOffset + sizeof(int);
 
     /// <summary>Sends a message that consists only of numbers. Returns false if there is no connection. Thread-safe.</summary>
     public static bool Send(NodeShared node, NodeId to, ShardId shard, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
-        using var buffer = new PooledBuffer(1 + (MaxNumbers * sizeof(ulong)));
+        using var buffer = new PooledBuffer(HeaderBytes + (numbers.Length * sizeof(ulong)));
         Write(buffer, kind, numbers);
         return node.Network.Send(to, FrameKind.Forward, shard, urgent: true, buffer.WrittenSpan);
     }
 
-    /// <summary>Writes the start of a message: its kind, followed by its integer fields.</summary>
+    /// <summary>
+    /// Writes a message without data into an empty buffer. A caller that appends data must then call <see cref="EndData"/>.
+    /// </summary>
     public static void Write(PooledBuffer into, NodeMessageKind kind, params ReadOnlySpan<ulong> numbers)
     {
-        into.Write([(byte)kind]);
-        for (int i = 0; i < numbers.Length; i++)
+        Invariant.That(into.Length == 0, "a message starts at the beginning of its buffer");
+        into.Write([(byte)kind, checked((byte)numbers.Length), 0, 0, 0, 0]);
+        foreach (ulong number in numbers)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(into.GetSpan(sizeof(ulong)), numbers[i]);
-            into.Advance(BytesOf(kind, i));
+            BinaryPrimitives.WriteUInt64LittleEndian(into.GetSpan(sizeof(ulong)), number);
+            into.Advance(sizeof(ulong));
         }
-    }
-
-    /// <summary>Returns the integer fields of a message, which follow the first byte (the message kind).</summary>
-    public static ulong[] NumbersOf(ReadOnlySpan<byte> payload)
-    {
-        ulong[] numbers = new ulong[MaxNumbers];
-        int at = 1;
-        int count = 0;
-        for (; count < MaxNumbers; count++)
-        {
-            int bytes = BytesOf((NodeMessageKind)payload[0], count);
-            if (payload.Length < at + bytes)
-                break;
-            numbers[count] = bytes == 1 ? payload[at] : BinaryPrimitives.ReadUInt64LittleEndian(payload[at..]);
-            at += bytes;
-        }
-
-        return numbers[..count];
     }
 
     /// <summary>
-    /// Returns the size in bytes of the integer field at position <paramref name="number"/> in a message. A rejection reason and
-    /// a granted flag take one byte, and all others eight.
+    /// Records the size of the data, which consists of everything that was appended after <see cref="Write"/> and of
+    /// <paramref name="restBytes"/> bytes that the caller sends directly after the buffer.
     /// </summary>
-    private static int BytesOf(NodeMessageKind kind, int number) =>
-        (kind, number) is (NodeMessageKind.Rejected, 0) or (NodeMessageKind.ReadIndexReply, 1) ? 1 : sizeof(ulong);
+    public static void EndData(PooledBuffer message, int restBytes = 0)
+    {
+        int dataBytes = message.Length - DataOffset(message.WrittenSpan) + restBytes;
+        BinaryPrimitives.WriteInt32LittleEndian(message.Patch(DataSizeOffset, sizeof(int)), dataBytes);
+    }
+
+    /// <summary>Splits a message of any kind into its parts. Returns false if it is shorter than its header states.</summary>
+    public static bool TryRead(
+        ReadOnlyMemory<byte> payload,
+        out NodeMessageKind kind,
+        out ulong[] numbers,
+        out ReadOnlyMemory<byte> data
+    )
+    {
+        (kind, numbers, data) = (default, [], default);
+        ReadOnlySpan<byte> bytes = payload.Span;
+        if (bytes.Length < HeaderBytes)
+            return false;
+        int dataBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[DataSizeOffset..]);
+        if (dataBytes < 0 || dataBytes > bytes.Length - DataOffset(bytes))
+            return false;
+        kind = (NodeMessageKind)bytes[0];
+        if (bytes[1] > 0)
+            numbers = new ulong[bytes[1]];
+        for (int i = 0; i < numbers.Length; i++)
+            numbers[i] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[(HeaderBytes + (i * sizeof(ulong)))..]);
+        data = payload.Slice(DataOffset(bytes), dataBytes);
+        return true;
+    }
+
+    private static int DataOffset(ReadOnlySpan<byte> message) => HeaderBytes + (message[1] * sizeof(ulong));
 }

@@ -1,13 +1,16 @@
 namespace RaftQueue.Runtime;
 
-/// <summary>The first byte of a non-Raft message between nodes. The numeric values are part of the wire format.</summary>
+/// <summary>
+/// The first byte of a non-Raft message between nodes. The numeric values are part of the wire format, and
+/// <see cref="NodeMessageCodec"/> describes how a payload's numbers and data are encoded.
+/// </summary>
 internal enum NodeMessageKind : byte
 {
     /// <summary>To the leader: commands that the sender's clients submitted, to be appended to the log.</summary>
     Commands = 1,
 
     /// <summary>
-    /// To the node that forwarded requests: they were not proposed. Payload: reason u8, then request numbers u64.
+    /// To the node that forwarded a request: it was not proposed. Payload: reason u64, request number u64.
     /// </summary>
     Rejected = 2,
 
@@ -18,7 +21,7 @@ internal enum NodeMessageKind : byte
     ReadIndex = 3,
 
     /// <summary>
-    /// From the leader: the response to a read index request. Payload: the id u64 of the batch of reads, granted u8, index i64.
+    /// From the leader: the response to a read index request. Payload: the id u64 of the batch of reads, granted u64, index i64.
     /// </summary>
     ReadIndexReply = 4,
 

@@ -72,13 +72,15 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         {
             case FrameKind.Raft:
                 var messages = new List<Message>();
-                if (MessageCodec.TryDecode(payload, messages))
+                if (MessageCodec.TryDecode(payload, messages, out MessageKind? skipped))
                     replica.PostInBatch(now => Step(peer, messages, now));
                 else
-                    node.Log.Warning($"node {peer} sent a malformed consensus frame");
+                    LogIgnored(peer, "a malformed consensus frame");
+                if (skipped is { } unknown)
+                    LogIgnored(peer, $"a consensus message of unknown kind {(byte)unknown}");
                 break;
             case FrameKind.Forward:
-                replica.PostInBatch(now => NodeMessage.Handle(replica, peer, shard, payload, now));
+                replica.PostInBatch(now => HandleForward(peer, shard, payload, now));
                 break;
             case FrameKind.BootstrapResponse:
                 if (BootstrapResponse.TryDecode(payload, out BootstrapResponse? response))
@@ -86,6 +88,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
                 break;
         }
     }
+
+    public void UnknownFrameIgnored(NodeId peer, FrameKind kind) => LogIgnored(peer, $"a frame of unknown kind {(byte)kind}");
 
     public void EndOfBatch() => replica.EndOfBatch();
 
@@ -128,6 +132,19 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             replica.Bootstrap.DetectRunningCluster(shard, message);
             shard.Raft.Step(message, nowMicroseconds / 1000);
         }
+    }
+
+    private void HandleForward(NodeId peer, ShardId shard, ReadOnlyMemory<byte> payload, long nowMicroseconds)
+    {
+        if (!NodeMessage.TryHandle(replica, peer, shard, payload, nowMicroseconds))
+            LogIgnored(peer, $"an unknown or malformed message of kind {(payload.IsEmpty ? 0 : payload.Span[0])}");
+    }
+
+    private void LogIgnored(NodeId peer, string what)
+    {
+        string message = $"ignored {what} from node {peer}, which may run a newer release";
+        if (ShouldLog(message))
+            node.Log.Warning(message);
     }
 
     /// <summary>Returns false if the same message was logged within the last 30 seconds.</summary>

@@ -28,6 +28,7 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
         while (next < _requests.Count)
         {
             int end = FillFrame(next, nowMicroseconds, out ReadOnlyMemory<byte> rest);
+            NodeMessageCodec.EndData(_buffer, rest.Length);
             NodeId leader = replica.Raft.Leader;
             bool sent =
                 !leader.IsNone

@@ -3,17 +3,28 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Unicode;
 using MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
 /// <summary>A message that <see cref="ControlMessageCodec"/> can encode. The order of its fields is part of the format.</summary>
-internal interface IControlMessage<out TSelf>
+internal interface IControlMessage<TSelf>
     where TSelf : IControlMessage<TSelf>
 {
+    /// <summary>Gets the number of fields that every release writes. It is frozen; a new field must be optional.</summary>
     static abstract int FieldCount { get; }
 
+    /// <summary>Gets the number of fields that follow the required ones and that an earlier release may omit.</summary>
+    static virtual int OptionalFieldCount => 0;
+
+    /// <summary>Reads the required fields. The optional fields of the result have their defaults.</summary>
     static abstract TSelf ReadFields(ref MessagePackReader reader);
 
+    /// <summary>Returns the message with one more optional field. <paramref name="position"/> is 0 for the first one.</summary>
+    static virtual TSelf ReadOptionalField(TSelf message, int position, ref MessagePackReader reader) =>
+        throw new InvariantViolationException("A message that declares optional fields must read them.");
+
+    /// <summary>Writes all fields, including the optional ones.</summary>
     void WriteFields(ref MessagePackWriter writer);
 
     /// <summary>
@@ -23,8 +34,9 @@ internal interface IControlMessage<out TSelf>
 }
 
 /// <summary>
-/// Encodes handshake, goodbye and checkpoint transfer messages as MessagePack arrays of their fields. Later versions may append
-/// fields, which earlier versions skip. It does not use the package's serializer, which generates code at run time.
+/// Encodes handshake, goodbye and checkpoint transfer messages as MessagePack arrays of their fields. Later releases may append
+/// optional fields, which earlier releases skip and omit. It does not use the package's serializer, which generates code at run
+/// time.
 /// </summary>
 internal static class ControlMessageCodec
 {
@@ -37,8 +49,8 @@ internal static class ControlMessageCodec
     }
 
     /// <summary>
-    /// Decodes a message. Returns false unless the input is exactly one array that starts with all of the message's fields, with
-    /// the right types and within their bounds.
+    /// Decodes a message. Returns false unless the input is exactly one array that starts with the message's required fields,
+    /// with the right types and within their bounds.
     /// </summary>
     public static bool TryDecode<T>(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out T? message)
         where T : class, IControlMessage<T>
@@ -66,7 +78,7 @@ internal static class ControlMessageCodec
     public static void WriteMessage<T>(this ref MessagePackWriter writer, T message)
         where T : IControlMessage<T>
     {
-        writer.WriteArrayHeader(T.FieldCount);
+        writer.WriteArrayHeader(T.FieldCount + T.OptionalFieldCount);
         message.WriteFields(ref writer);
     }
 
@@ -75,9 +87,18 @@ internal static class ControlMessageCodec
     {
         int fields = reader.ReadCount(min: T.FieldCount);
         T message = T.ReadFields(ref reader);
-        for (int i = T.FieldCount; i < fields; i++)
-            reader.Skip();
+        int optional = Math.Min(fields - T.FieldCount, T.OptionalFieldCount);
+        for (int position = 0; position < optional; position++)
+            message = T.ReadOptionalField(message, position, ref reader);
+        reader.SkipFields(fields - T.FieldCount - optional);
         return message;
+    }
+
+    /// <summary>Skips the fields that a newer release appended to an array.</summary>
+    public static void SkipFields(this ref MessagePackReader reader, int count)
+    {
+        for (int i = 0; i < count; i++)
+            reader.Skip();
     }
 
     /// <summary>Reads an array header. The bounds also limit how much memory a peer can make the caller allocate.</summary>

@@ -6,7 +6,7 @@ namespace RaftQueue.Transport;
 /// <summary>
 /// The header of every frame. It is <see cref="Size"/> bytes, little-endian: magic and format u16, kind u8, flags u8, shard u16,
 /// reserved u16 (zero), payload length u32, sender incarnation u64, target incarnation u64, and a CRC32C u32 of the preceding 28
-/// bytes and the payload.
+/// bytes and the payload. Readers ignore the reserved field and unknown flags.
 /// </summary>
 public readonly record struct FrameHeader(
     FrameKind Kind,
@@ -35,6 +35,9 @@ public readonly record struct FrameHeader(
     private const int CrcOffset = 28;
     private static readonly FrameKind[] Kinds = Enum.GetValues<FrameKind>(); // Enum.IsDefined is slow in native code
 
+    /// <summary>Gets whether this release defines <see cref="Kind"/>.</summary>
+    public bool HasKnownKind => Array.IndexOf(Kinds, Kind) >= 0;
+
     /// <summary>
     /// Writes this header and its checksum to the start of <paramref name="frame"/>. The payload of <see cref="Length"/> bytes
     /// must already follow the first <see cref="Size"/> bytes.
@@ -55,24 +58,18 @@ public readonly record struct FrameHeader(
 
     /// <summary>
     /// Parses the header at the start of <paramref name="data"/> without verifying the checksum. Returns false if there are too
-    /// few bytes or a field is invalid. Any length up to <see cref="MaxPayloadBytes"/> is accepted.
+    /// few bytes, the magic is wrong or the length exceeds <see cref="MaxPayloadBytes"/>. Any kind and any flags are accepted.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> data, out FrameHeader header)
     {
         header = default;
         if (data.Length < Size || BinaryPrimitives.ReadUInt16LittleEndian(data) != Magic)
             return false;
-        var kind = (FrameKind)data[2];
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(data[8..]);
-        bool isValid =
-            Array.IndexOf(Kinds, kind) >= 0
-            && data[3] <= (byte)(FrameFlags.MoreFollows | FrameFlags.Continues | FrameFlags.Urgent)
-            && BinaryPrimitives.ReadUInt16LittleEndian(data[6..]) == 0
-            && length <= MaxPayloadBytes;
-        if (!isValid)
+        if (length > MaxPayloadBytes)
             return false;
         header = new FrameHeader(
-            kind,
+            (FrameKind)data[2],
             (FrameFlags)data[3],
             new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(data[4..])),
             (int)length,

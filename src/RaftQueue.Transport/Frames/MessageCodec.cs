@@ -7,11 +7,12 @@ namespace RaftQueue.Transport;
 
 /// <summary>Encodes consensus messages as the payload of a frame.</summary>
 /// <remarks>
-/// The layout is little-endian: format u16, count u16, and then each message as <see cref="FixedBytes"/> bytes followed by its
-/// entries in their on-disk format, which includes their length. The fixed part is: kind u8, flags u8 (1 reject, 2 force, 4
-/// unfit), shard u16, from i32, to i32, entry count i32, then term, index, log term, commit, hint index and hint term as i64,
-/// context u64, and wall clock i64. In a HeartbeatReply, the hint index holds 1 + <see cref="Message.ApplyStuckMs"/>, or 0 if
-/// that is not reported. <see cref="Message.FromIncarnation"/> is not encoded, because the frame header carries it.
+/// The layout is little-endian: format u16, count u16, size of a message's fixed part u16, reserved u16, and then each message as
+/// its fixed part followed by its entries in their on-disk format, which includes their length. The fixed part is: kind u8, flags
+/// u8 (1 reject, 2 force, 4 unfit), shard u16, from i32, to i32, entry count i32, then term, index, log term, commit, hint index
+/// and hint term as i64, context u64, and wall clock i64. Any further fields and flags come from a newer release and are ignored.
+/// In a HeartbeatReply, the hint index holds 1 + <see cref="Message.ApplyStuckMs"/>, or 0 if that is not reported.
+/// <see cref="Message.FromIncarnation"/> is not encoded, because the frame header carries it.
 /// </remarks>
 public static class MessageCodec
 {
@@ -19,7 +20,7 @@ public static class MessageCodec
     public const int MaxMessages = ushort.MaxValue;
 
     private const ushort Format = 1;
-    private const int PrefixBytes = 4;
+    private const int PrefixBytes = 8;
     private const int FixedBytes = 80;
     private const byte RejectFlag = 1;
     private const byte ForceFlag = 2;
@@ -70,32 +71,40 @@ public static class MessageCodec
     /// payload is invalid. Every entry's checksum and frames are verified, and entries may appear only in an Append, contiguously
     /// after its Index.
     /// </summary>
-    public static bool TryDecode(ReadOnlyMemory<byte> payload, List<Message> into)
+    /// <param name="skipped">The kind of the last message that was skipped because its kind is unknown, or null.</param>
+    public static bool TryDecode(ReadOnlyMemory<byte> payload, List<Message> into, out MessageKind? skipped)
     {
+        skipped = null;
         if (payload.Length < PrefixBytes)
             return false;
         ReadOnlySpan<byte> prefix = payload.Span;
         if (BinaryPrimitives.ReadUInt16LittleEndian(prefix) != Format)
             return false;
         int count = BinaryPrimitives.ReadUInt16LittleEndian(prefix[2..]);
+        int fixedBytes = BinaryPrimitives.ReadUInt16LittleEndian(prefix[4..]);
         ReadOnlyMemory<byte> rest = payload[PrefixBytes..];
-        if ((long)count * FixedBytes > rest.Length)
+        if (fixedBytes < FixedBytes || (long)count * fixedBytes > rest.Length)
             return false;
         int before = into.Count;
         bool isValid = true;
         for (int i = 0; i < count && isValid; i++)
-            isValid = TryDecodeOne(ref rest, into);
+            isValid = TryDecodeOne(ref rest, fixedBytes, into, ref skipped);
         if (isValid && rest.IsEmpty)
             return true;
         into.RemoveRange(before, into.Count - before);
         return false;
     }
 
+    /// <inheritdoc cref="TryDecode(ReadOnlyMemory{byte}, List{Message}, out MessageKind?)"/>
+    public static bool TryDecode(ReadOnlyMemory<byte> payload, List<Message> into) => TryDecode(payload, into, out _);
+
     private static void WritePrefix(int messages, PooledBuffer output)
     {
         Span<byte> prefix = output.GetSpan(PrefixBytes);
         BinaryPrimitives.WriteUInt16LittleEndian(prefix, Format);
         BinaryPrimitives.WriteUInt16LittleEndian(prefix[2..], (ushort)messages);
+        BinaryPrimitives.WriteUInt16LittleEndian(prefix[4..], FixedBytes);
+        BinaryPrimitives.WriteUInt16LittleEndian(prefix[6..], 0);
         output.Advance(PrefixBytes);
     }
 
@@ -122,20 +131,26 @@ public static class MessageCodec
         output.Advance(FixedBytes);
     }
 
-    private static bool TryDecodeOne(ref ReadOnlyMemory<byte> rest, List<Message> into)
+    private static bool TryDecodeOne(ref ReadOnlyMemory<byte> rest, int fixedBytes, List<Message> into, ref MessageKind? skipped)
     {
-        if (rest.Length < FixedBytes)
+        if (rest.Length < fixedBytes)
             return false;
         ReadOnlySpan<byte> span = rest.Span;
         var kind = (MessageKind)span[0];
         int entryCount = BinaryPrimitives.ReadInt32LittleEndian(span[12..]);
+        rest = rest[fixedBytes..];
+        if (kind is < MessageKind.PreVote or > MessageKind.CheckpointOffer)
+        {
+            skipped = kind;
+            return TrySkipEntries(ref rest, entryCount);
+        }
+
         if (!IsValid(span, kind, entryCount))
             return false;
         var shard = new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(span[2..]));
         var index = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(span[24..]));
         long hint = BinaryPrimitives.ReadInt64LittleEndian(span[48..]);
         bool reportsApply = kind == MessageKind.HeartbeatReply;
-        rest = rest[FixedBytes..];
         if (!TryDecodeEntries(ref rest, shard, index, entryCount, out IReadOnlyList<LogEntry> entries))
             return false;
         into.Add(
@@ -165,8 +180,6 @@ public static class MessageCodec
 
     private static bool IsValid(ReadOnlySpan<byte> span, MessageKind kind, int entryCount)
     {
-        if (kind is < MessageKind.PreVote or > MessageKind.CheckpointOffer || span[1] > (RejectFlag | ForceFlag | UnfitFlag))
-            return false;
         if (BinaryPrimitives.ReadInt32LittleEndian(span[4..]) <= 0 || BinaryPrimitives.ReadInt32LittleEndian(span[8..]) <= 0)
             return false;
         for (int at = 16; at < 64; at += sizeof(long))
@@ -176,6 +189,18 @@ public static class MessageCodec
         }
 
         return entryCount == 0 || (entryCount > 0 && kind == MessageKind.Append);
+    }
+
+    private static bool TrySkipEntries(ref ReadOnlyMemory<byte> rest, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            if (!EntryHeader.TryRead(rest.Span, out EntryHeader header) || header.Length > rest.Length - EntryHeader.Size)
+                return false;
+            rest = rest[(EntryHeader.Size + header.Length)..];
+        }
+
+        return count >= 0;
     }
 
     private static bool TryDecodeEntries(

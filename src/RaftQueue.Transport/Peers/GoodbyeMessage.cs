@@ -30,7 +30,15 @@ internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) :
 
     public static int FieldCount => 2;
 
-    public static GoodbyeMessage ReadFields(ref MessagePackReader reader) => new((Cause)reader.ReadByte(), reader.ReadText());
+    /// <summary>
+    /// Reads the fields. A cause that a newer release added is read as <see cref="Cause.Refused"/>, so the recipient logs the
+    /// reason and dials again.
+    /// </summary>
+    public static GoodbyeMessage ReadFields(ref MessagePackReader reader)
+    {
+        var cause = (Cause)reader.ReadByte();
+        return new GoodbyeMessage(Enum.IsDefined(cause) ? cause : Cause.Refused, reader.ReadText());
+    }
 
     public void WriteFields(ref MessagePackWriter writer)
     {
@@ -38,5 +46,5 @@ internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) :
         writer.Write(Reason);
     }
 
-    public bool IsValid() => Why <= Cause.AlreadyRunning;
+    public bool IsValid() => true;
 }

@@ -3,7 +3,7 @@ using MessagePack;
 namespace RaftQueue.Transport;
 
 /// <summary>The payload of a Hello frame: the connection's purpose and the dialer's handshake.</summary>
-/// <param name="Purpose">The protocol that follows.</param>
+/// <param name="Purpose">The protocol that follows. A newer release may send a value that is not defined here.</param>
 /// <param name="ReplacesExisting">
 /// Set if the dialer was rejected as a duplicate and still has no connection, which means that the listener's existing connection
 /// is dead.
@@ -23,5 +23,5 @@ internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExis
         writer.WriteMessage(Handshake);
     }
 
-    public bool IsValid() => Purpose <= ConnectionPurpose.Transfer && Handshake.IsValid();
+    public bool IsValid() => Handshake.IsValid();
 }

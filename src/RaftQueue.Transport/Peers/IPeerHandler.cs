@@ -46,6 +46,12 @@ public interface IPeerHandler
     void Received(NodeId peer, FrameKind kind, ShardId shard, ReadOnlyMemory<byte> payload);
 
     /// <summary>
+    /// Called when a message is ignored because a newer release added its kind. This can also happen on a transfer connection,
+    /// so the call may overlap any other.
+    /// </summary>
+    void UnknownFrameIgnored(NodeId peer, FrameKind kind);
+
+    /// <summary>
     /// Called after the last <see cref="Received"/> for the data that has arrived from a peer, on the same thread. The network
     /// holds no lock, so the handler may do short work here and may send. It may be called without a preceding message, and
     /// concurrently with any other call.

@@ -36,6 +36,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     private readonly Lock _closing = new();
     private Stream? _stream;
     private SslStream? _tls;
+    private IPeerHandler? _handler;
     private volatile bool _completing;
     private volatile bool _direct;
     private int _disposed;
@@ -90,9 +91,13 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     internal bool HasCertificateFor(string host) =>
         _tls is null || (_tls.RemoteCertificate is X509Certificate2 certificate && certificate.MatchesHostname(host));
 
-    /// <summary>Records the two compatible handshakes and allows larger frames.</summary>
-    internal void CompleteHandshake(Handshake mine, Handshake theirs)
+    /// <summary>
+    /// Records the two compatible handshakes and allows larger frames. From now on, frames of an unknown kind are ignored and
+    /// reported to <paramref name="handler"/>.
+    /// </summary>
+    internal void CompleteHandshake(Handshake mine, Handshake theirs, IPeerHandler handler)
     {
+        _handler = handler;
         Mine = mine;
         Theirs = theirs;
         _parser.CompleteHandshake();
@@ -140,6 +145,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         {
             switch (_parser.Take(out FrameHeader header, out byte[] payload))
             {
+                case FrameParser.ParseResult.Frame when TryIgnore(header):
+                    continue;
                 case FrameParser.ParseResult.Frame:
                     return (header, payload);
                 case FrameParser.ParseResult.Corrupt:
@@ -335,6 +342,19 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
         }
     }
 
+    /// <summary>
+    /// Returns true if the handshake is complete and the frame has an unknown kind. The fragments of such a message are dropped
+    /// one by one, and only the first is reported.
+    /// </summary>
+    private bool TryIgnore(in FrameHeader header)
+    {
+        if (_handler is null || header.HasKnownKind)
+            return false;
+        if ((header.Flags & FrameFlags.Continues) == FrameFlags.None)
+            _handler.UnknownFrameIgnored(Theirs!.Node, header.Kind);
+        return true;
+    }
+
     private bool TryDeliver(PeerLink link, in FrameHeader header, byte[] payload)
     {
         bool allowed =
@@ -345,7 +365,9 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 or FrameKind.BootstrapResponse
                 or FrameKind.Ping
                 or FrameKind.Pong;
-        if (!allowed || header.Sender != Theirs!.Incarnation || header.Target != Mine!.Incarnation)
+        if (!allowed)
+            return TryIgnore(header);
+        if (header.Sender != Theirs!.Incarnation || header.Target != Mine!.Incarnation)
             return false;
         MessageJoiner lane = (header.Flags & FrameFlags.Urgent) != FrameFlags.None ? _urgent : _bulk;
         if (!lane.TryAdd(header, payload, out ReadOnlyMemory<byte>? message))

@@ -234,7 +234,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     private void Establish(PeerConnection connection, Handshake mine, Handshake theirs)
     {
-        connection.CompleteHandshake(mine, theirs);
+        connection.CompleteHandshake(mine, theirs, handler);
         _insist = false;
         _waitsForRival = true;
         _current = connection;

@@ -128,13 +128,13 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             PeerLink? link = find(hello.Handshake.Node);
             string? refusal = link is null
                 ? RefuseNonMember(hello.Handshake, handler)
-                : CheckCertificate(connection, link, handler);
+                : CheckCertificate(connection, link, handler) ?? CheckPurpose(hello, handler);
             if (refusal is not null)
                 await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
             else if (hello.Purpose == ConnectionPurpose.Peer)
                 await link!.AcceptAsync(connection, hello, mine, limit.Token);
             else
-                await TransferAsync(connection, mine, hello.Handshake, source(), limit.Token);
+                await TransferAsync(connection, mine, hello.Handshake, handler, source(), limit.Token);
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
@@ -231,15 +231,26 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         return reason;
     }
 
+    /// <summary>Returns the error for a purpose that a newer release added, or null if the purpose is known.</summary>
+    private string? CheckPurpose(HelloMessage hello, IPeerHandler handler)
+    {
+        if (Enum.IsDefined(hello.Purpose))
+            return null;
+        string reason = $"node {options.Self} runs an earlier release that has no connections of purpose {(byte)hello.Purpose}";
+        handler.Refused(hello.Handshake.Node, reason);
+        return reason;
+    }
+
     private async Task TransferAsync(
         PeerConnection connection,
         Handshake mine,
         Handshake theirs,
+        IPeerHandler handler,
         ITransferSource? source,
         CancellationToken limit
     )
     {
-        connection.CompleteHandshake(mine, theirs);
+        connection.CompleteHandshake(mine, theirs, handler);
         await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         await TransferServer.ServeAsync(connection, source, options, _budget, _stopping.Token);
     }

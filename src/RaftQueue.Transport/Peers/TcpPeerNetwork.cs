@@ -24,7 +24,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         _options = options;
         _listener = new PeerListener(options);
         LocalEndPoint = _listener.LocalEndPoint;
-        Transfers = new TransferClient(options, FindAddress, OurHandshake);
+        Transfers = new TransferClient(options, FindAddress, StartedHandler);
     }
 
     /// <summary>Gets the listen endpoint, including the port that was assigned.</summary>
@@ -114,10 +114,10 @@ public sealed class TcpPeerNetwork : IPeerNetwork
             return _wanted.GetValueOrDefault(peer);
     }
 
-    private Handshake OurHandshake(NodeId target)
+    private IPeerHandler StartedHandler()
     {
         Invariant.That(_handler is not null, "transfers begin only after the network has started");
-        return _handler.OurHandshake(target);
+        return _handler;
     }
 
     /// <summary>

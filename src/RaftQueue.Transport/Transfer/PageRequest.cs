@@ -6,6 +6,8 @@ namespace RaftQueue.Transport;
 /// <summary>A request for data pages and hash tree nodes of the checkpoint that is open on this connection.</summary>
 internal sealed record PageRequest(PageName[] Names) : IControlMessage<PageRequest>
 {
+    private const int NameFieldCount = 3;
+
     public static int FieldCount => 1;
 
     public static PageRequest ReadFields(ref MessagePackReader reader)
@@ -13,8 +15,9 @@ internal sealed record PageRequest(PageName[] Names) : IControlMessage<PageReque
         var names = new PageName[reader.ReadCount(max: TransferLimits.MaxNames)];
         for (int i = 0; i < names.Length; i++)
         {
-            reader.ReadCount(min: 3, max: 3);
+            int fields = reader.ReadCount(min: NameFieldCount);
             names[i] = new PageName(reader.ReadInt32(), reader.ReadUInt32(), reader.ReadUInt64());
+            reader.SkipFields(fields - NameFieldCount);
         }
 
         return new PageRequest(names);
@@ -25,7 +28,7 @@ internal sealed record PageRequest(PageName[] Names) : IControlMessage<PageReque
         writer.WriteArrayHeader(Names.Length);
         foreach (PageName name in Names)
         {
-            writer.WriteArrayHeader(3);
+            writer.WriteArrayHeader(NameFieldCount);
             writer.Write(name.Level);
             writer.Write(name.Number);
             writer.Write(name.Hash);

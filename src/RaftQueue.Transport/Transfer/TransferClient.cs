@@ -4,7 +4,7 @@ namespace RaftQueue.Transport;
 
 /// <summary>Dials a peer to fetch one checkpoint, with the same handshake as any other connection.</summary>
 /// <param name="find">Returns the address of a member, or null for a node that is not a member.</param>
-internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<NodeId, Handshake> ourHandshake)
+internal sealed class TransferClient(TransportOptions options, Func<NodeId, string?> find, Func<IPeerHandler> handler)
     : ITransferClient
 {
     public async Task<TransferOpening> OpenAsync(NodeId from, ShardId shard, LogIndex atLeast, CancellationToken cancellation)
@@ -17,11 +17,11 @@ internal sealed class TransferClient(TransportOptions options, Func<NodeId, stri
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             connection = await PeerConnector.ConnectAsync(from, address, options, limit);
             limit.CancelAfter(options.HandshakeTimeoutMs);
-            var hello = new HelloMessage(ConnectionPurpose.Transfer, false, ourHandshake(from));
+            var hello = new HelloMessage(ConnectionPurpose.Transfer, false, handler().OurHandshake(from));
             HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
             if (response.Theirs is null)
                 return new TransferOpening(TransferOutcome.Refused, null, response.Refusal);
-            connection.CompleteHandshake(hello.Handshake, response.Theirs);
+            connection.CompleteHandshake(hello.Handshake, response.Theirs, handler());
             limit.CancelAfter(options.TransferIdleMs);
             var stream = new TransferStream(connection, shard, options.TransferIdleMs);
             TransferOutcome outcome = await stream.OpenAsync(atLeast, limit.Token);

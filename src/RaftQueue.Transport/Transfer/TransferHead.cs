@@ -25,8 +25,12 @@ internal sealed record TransferHead(TransferOutcome Outcome, ReadOnlyMemory<byte
 
     public static int FieldCount => 2;
 
+    /// <summary>Reads the fields. An outcome that a newer release added means that no checkpoint was opened.</summary>
     public static TransferHead ReadFields(ref MessagePackReader reader) =>
-        new((TransferOutcome)reader.ReadByte(), reader.ReadBinary());
+        new(
+            reader.ReadByte() == (byte)TransferOutcome.Opened ? TransferOutcome.Opened : TransferOutcome.NotAvailable,
+            reader.ReadBinary()
+        );
 
     public void WriteFields(ref MessagePackWriter writer)
     {
@@ -34,5 +38,5 @@ internal sealed record TransferHead(TransferOutcome Outcome, ReadOnlyMemory<byte
         writer.Write(Info.Span);
     }
 
-    public bool IsValid() => Outcome <= TransferOutcome.NotAvailable && Info.Length <= TransferLimits.MaxInfoBytes;
+    public bool IsValid() => Info.Length <= TransferLimits.MaxInfoBytes;
 }

@@ -217,9 +217,7 @@ public sealed class PageRootTests
         cluster.RunFor(30_000);
         Assert.Equal(before, Newest(leader)!.Value.Value);
 
-        byte[] reported = new byte[17];
-        reported[0] = (byte)NodeMessageKind.CheckpointRoots;
-        BinaryPrimitives.WriteInt64LittleEndian(reported.AsSpan(1), before + 1);
+        byte[] reported = ForwardBytes.Of(NodeMessageKind.CheckpointRoots, [(ulong)before + 1, 0]);
         Assert.True(cluster.Network.Send(voter.Id, leader.Id, FrameKind.Forward, new ShardId(0), urgent: true, reported));
         cluster.RunFor(30_000);
         long after = Newest(leader)!.Value.Value;
@@ -241,7 +239,7 @@ public sealed class PageRootTests
             if (from == node.Id && kind == FrameKind.Forward && payload[0] == (byte)NodeMessageKind.CheckpointRoots)
             {
                 var indexes = new List<long>();
-                for (int at = 1; at < payload.Length; at += 16)
+                for (int at = ForwardBytes.NumbersOffset; at < payload.Length; at += 16)
                     indexes.Add(BinaryPrimitives.ReadInt64LittleEndian(payload[at..]));
                 reported.Add([.. indexes]);
             }

@@ -6,18 +6,19 @@ namespace RaftQueue.Storage;
 
 /// <summary>Stores the term and vote of every shard in two files with the same layout. Used only by the WAL loop.</summary>
 /// <remarks>
-/// The layout is little-endian: magic u64, generation i64, flags u32, shard count u32, then term i64 and vote i32 per shard, then
-/// a CRC32C u32 of all preceding bytes. The two files are written and synced one after the other, and successive generations
+/// The layout is little-endian: magic u64, generation i64, flags u32, shard count u32 and 16 reserved bytes, then term i64, vote
+/// i32 and 8 reserved bytes per shard, then a CRC32C u32 of all preceding bytes. Reserved bytes and unknown flags are ignored
+/// when read, and are written as zero. The two files are written and synced one after the other, and successive generations
 /// alternate between two slots in each file. A write therefore never overwrites the newest intact copies, so the state survives a
 /// crash during a write even if one of those copies is corrupt or stale. The newest intact copy wins. If both copies of a slot
 /// are bad, that slot may have held the newest state.
 /// </remarks>
 internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 {
-    private const ulong Magic = 0x3230_5453_4852_5152;
+    private const ulong Magic = 0x3230_5453_4852_5152; // "RQRHST02", of which the last two bytes are the format
 
-    private const int HeaderBytes = 24;
-    private const int RowBytes = 12;
+    private const int HeaderBytes = 40;
+    private const int RowBytes = 20;
 
     /// <summary>Records that a log has been created, so that a later start can distinguish a lost log from a new node.</summary>
     private const uint LogCreatedFlag = 1;
@@ -162,7 +163,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
     private static IntactCopy? ReadCopy(IDiskFile file, long offset)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
-        if (file.ReadAt(offset, header) < HeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic)
+        if (file.ReadAt(offset, header) < HeaderBytes || !header.StartsWith("RQRHST"u8))
             return null;
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(header[20..]);
         if (count is 0 or > ushort.MaxValue)
@@ -174,6 +175,8 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
         uint crc = BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(covered));
         if (crc != Crc32C.Compute(content.AsSpan(0, covered)))
             return null;
+        if (BinaryPrimitives.ReadUInt64LittleEndian(content) != Magic)
+            throw new UnsupportedFormatException("the hard state");
         var states = new HardState[count];
         for (int shard = 0; shard < states.Length; shard++)
         {
@@ -186,7 +189,7 @@ internal sealed class HardStateFile(IDiskFile[] files, int shards) : IDisposable
 
         return new IntactCopy(
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(8)),
-            BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)),
+            BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(16)) & (LogCreatedFlag | LostFlag),
             states
         );
     }

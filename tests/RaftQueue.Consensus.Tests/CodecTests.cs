@@ -52,6 +52,45 @@ public sealed class CodecTests
     }
 
     [Fact]
+    public void AMembershipKeepsItsBytes()
+    {
+        byte[] recorded = FromHex(
+            "01 01 01 01 01000000 0a00000000000000 00 0170 0168 00 02000000 0b00000000000000 01 00 00 00"
+                + "03000000 0c00000000000000 00 00 00 00 00"
+        );
+        var membership = new MembershipRecord(
+            [new MemberInfo(new NodeId(1), new Incarnation(10), "p", "h")],
+            [new MemberInfo(new NodeId(2), new Incarnation(11), "", "") { PromoteWhenCaughtUp = true }],
+            [new MemberInfo(new NodeId(3), new Incarnation(12), "", "")]
+        );
+        Assert.True(
+            recorded.AsSpan().SequenceEqual(membership.Encode()),
+            "These bytes are frozen, because earlier releases read and write them. A membership may only grow as docs/formats.md "
+                + $"describes. Actual: {Convert.ToHexStringLower(membership.Encode())}"
+        );
+        Assert.True(MembershipRecord.TryDecode(recorded, out MembershipRecord? read));
+        Assert.Equal(membership, read);
+    }
+
+    [Fact]
+    public void TheFieldsOfANewerReleaseAreSkippedAndRetained()
+    {
+        byte[] extended = FromHex(
+            "01 01 01 00 01000000 0a00000000000000 80 0170 0168 02aabb 02000000 0b00000000000000 81 00 00 01cc 03ddeeff"
+        );
+        Assert.True(MembershipRecord.TryDecode(extended, out MembershipRecord? read));
+        Assert.Equal(
+            [(1, "p", "h", false), (2, "", "", true)],
+            read!
+                .Voters.Concat(read.Learners)
+                .Select(member => (member.Id.Value, member.PeerAddress, member.HttpAddress, member.PromoteWhenCaughtUp))
+        );
+        Assert.Equal(extended, read.Encode());
+        Assert.True(MembershipRecord.TryDecode(extended, out MembershipRecord? again));
+        Assert.Equal(read, again);
+    }
+
+    [Fact]
     public void EveryTruncatedMembershipIsRejected()
     {
         byte[] valid = Sample().Encode();
@@ -150,6 +189,8 @@ public sealed class CodecTests
         );
         Assert.False(LogEntry.TryParse(bytes, out _));
     }
+
+    private static byte[] FromHex(string hex) => Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal));
 
     private static MembershipRecord Sample() =>
         new(

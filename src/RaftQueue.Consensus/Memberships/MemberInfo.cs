@@ -14,4 +14,6 @@ public sealed record MemberInfo(NodeId Id, Incarnation Incarnation, string PeerA
     /// rejoins after losing its data.
     /// </summary>
     public bool PromoteWhenCaughtUp { get; init; }
+
+    internal UnknownFields Unknown { get; init; } = UnknownFields.None;
 }

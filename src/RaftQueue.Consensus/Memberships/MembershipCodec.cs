@@ -6,8 +6,9 @@ namespace RaftQueue.Consensus;
 
 /// <summary>
 /// Encodes a membership in little-endian order: format u8 (1), voter count u8, learner count u8, outgoing count u8, then the
-/// members of each list in that order. A member is: id i32, incarnation u64, flags u8 (bit 0: promote when caught up), peer
-/// address and HTTP address (each length u8, UTF-8). Each membership has exactly one encoding.
+/// members of each list in that order, then an extension. A member is: id i32, incarnation u64, flags u8 (bit 0: promote when
+/// caught up), peer address and HTTP address (each length u8, UTF-8), and an extension. An extension is a length u8 and the
+/// fields of later releases; see <see cref="UnknownFields"/>. Each membership has exactly one encoding.
 /// </summary>
 internal static class MembershipCodec
 {
@@ -19,11 +20,15 @@ internal static class MembershipCodec
 
     public static byte[] Encode(MembershipRecord record)
     {
-        int size = 4;
+        int size = 4 + 1 + record.Unknown.Bytes.Length;
         foreach (IReadOnlyList<MemberInfo> list in Lists(record))
         {
             size += list.Sum(member =>
-                MemberBytes + 2 + Strict.GetByteCount(member.PeerAddress) + Strict.GetByteCount(member.HttpAddress)
+                MemberBytes
+                + 3
+                + Strict.GetByteCount(member.PeerAddress)
+                + Strict.GetByteCount(member.HttpAddress)
+                + member.Unknown.Bytes.Length
             );
         }
 
@@ -39,6 +44,7 @@ internal static class MembershipCodec
                 at += Write(bytes.AsSpan(at), member);
         }
 
+        at += WriteExtension(bytes.AsSpan(at), record.Unknown);
         Invariant.That(at == size, "an encoded membership has the computed length");
         return bytes;
     }
@@ -65,13 +71,14 @@ internal static class MembershipCodec
             !TryTake(ref data, voters, out MemberInfo[] voterList)
             || !TryTake(ref data, learners, out MemberInfo[] learnerList)
             || !TryTake(ref data, outgoing, out MemberInfo[] outgoingList)
+            || !TryTakeBytes(ref data, out ReadOnlySpan<byte> extension)
             || !data.IsEmpty
         )
         {
             return false;
         }
 
-        record = MembershipRecord.FromOrdered(voterList, learnerList, outgoingList);
+        record = MembershipRecord.FromOrdered(voterList, learnerList, outgoingList, new UnknownFields(0, extension.ToArray()));
         return record is not null;
     }
 
@@ -97,11 +104,19 @@ internal static class MembershipCodec
     {
         BinaryPrimitives.WriteInt32LittleEndian(destination, member.Id.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[4..], member.Incarnation.Value);
-        destination[12] = member.PromoteWhenCaughtUp ? PromoteFlag : (byte)0;
+        destination[12] = (byte)(member.Unknown.Flags | (member.PromoteWhenCaughtUp ? PromoteFlag : 0));
         int at = MemberBytes;
         at += WriteText(destination[at..], member.PeerAddress);
         at += WriteText(destination[at..], member.HttpAddress);
+        at += WriteExtension(destination[at..], member.Unknown);
         return at;
+    }
+
+    private static int WriteExtension(Span<byte> destination, UnknownFields unknown)
+    {
+        destination[0] = (byte)unknown.Bytes.Length;
+        unknown.Bytes.CopyTo(destination[1..]);
+        return 1 + unknown.Bytes.Length;
     }
 
     private static int WriteText(Span<byte> destination, string text)
@@ -116,15 +131,21 @@ internal static class MembershipCodec
         members = count == 0 ? [] : new MemberInfo[count];
         for (int i = 0; i < count; i++)
         {
-            if (data.Length < MemberBytes || data[12] > PromoteFlag)
+            if (data.Length < MemberBytes)
                 return false;
             var id = new NodeId(BinaryPrimitives.ReadInt32LittleEndian(data));
             var incarnation = new Incarnation(BinaryPrimitives.ReadUInt64LittleEndian(data[4..]));
-            bool promote = data[12] == PromoteFlag;
+            byte flags = data[12];
             data = data[MemberBytes..];
             if (!TryTakeText(ref data, out string peer) || !TryTakeText(ref data, out string http))
                 return false;
-            members[i] = new MemberInfo(id, incarnation, peer, http) { PromoteWhenCaughtUp = promote };
+            if (!TryTakeBytes(ref data, out ReadOnlySpan<byte> extension))
+                return false;
+            members[i] = new MemberInfo(id, incarnation, peer, http)
+            {
+                PromoteWhenCaughtUp = (flags & PromoteFlag) != 0,
+                Unknown = new UnknownFields((byte)(flags & ~PromoteFlag), extension.ToArray()),
+            };
         }
 
         return true;
@@ -133,12 +154,18 @@ internal static class MembershipCodec
     private static bool TryTakeText(ref ReadOnlySpan<byte> data, out string text)
     {
         text = "";
-        if (data.IsEmpty || data.Length - 1 < data[0])
-            return false;
-        ReadOnlySpan<byte> bytes = data.Slice(1, data[0]);
-        if (!System.Text.Unicode.Utf8.IsValid(bytes))
+        if (!TryTakeBytes(ref data, out ReadOnlySpan<byte> bytes) || !System.Text.Unicode.Utf8.IsValid(bytes))
             return false;
         text = Strict.GetString(bytes);
+        return true;
+    }
+
+    private static bool TryTakeBytes(scoped ref ReadOnlySpan<byte> data, out ReadOnlySpan<byte> bytes)
+    {
+        bytes = default;
+        if (data.IsEmpty || data.Length - 1 < data[0])
+            return false;
+        bytes = data.Slice(1, data[0]);
         data = data[(1 + bytes.Length)..];
         return true;
     }

@@ -52,6 +52,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
 
     public bool IsJoint => _outgoing.Length > 0;
 
+    internal UnknownFields Unknown { get; private init; } = UnknownFields.None;
+
     /// <summary>
     /// Returns the current member with this id, searching voters, learners and outgoing voters (the old voters of a joint
     /// membership) in that order. An outgoing voter is never returned if its node has since rejoined with a new data directory.
@@ -75,7 +77,7 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
 
     public byte[] Encode() => MembershipCodec.Encode(this);
 
-    /// <summary>Returns false for any input that <see cref="Encode"/> could not have produced. Never throws.</summary>
+    /// <summary>Returns false for any input that <see cref="Encode"/> would not reproduce. Never throws.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> data, out MembershipRecord? record) =>
         MembershipCodec.TryDecode(data, out record);
 
@@ -83,7 +85,8 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
         other is not null
         && _voters.AsSpan().SequenceEqual(other._voters)
         && _learners.AsSpan().SequenceEqual(other._learners)
-        && _outgoing.AsSpan().SequenceEqual(other._outgoing);
+        && _outgoing.AsSpan().SequenceEqual(other._outgoing)
+        && Unknown.Equals(other.Unknown);
 
     public override bool Equals(object? obj) => Equals(obj as MembershipRecord);
 
@@ -108,9 +111,14 @@ public sealed class MembershipRecord : IEquatable<MembershipRecord>
     /// <summary>
     /// Creates a record from lists that are already ordered, or returns null if they are not a valid membership.
     /// </summary>
-    internal static MembershipRecord? FromOrdered(MemberInfo[] voters, MemberInfo[] learners, MemberInfo[] outgoing) =>
+    internal static MembershipRecord? FromOrdered(
+        MemberInfo[] voters,
+        MemberInfo[] learners,
+        MemberInfo[] outgoing,
+        UnknownFields? unknown = null
+    ) =>
         IsOrdered(voters) && IsOrdered(learners) && IsOrdered(outgoing) && GetValidationError(voters, learners, outgoing) is null
-            ? new MembershipRecord(voters, learners, outgoing)
+            ? new MembershipRecord(voters, learners, outgoing) { Unknown = unknown ?? UnknownFields.None }
             : null;
 
     /// <summary>

@@ -9,12 +9,12 @@ namespace RaftQueue.Pages;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Layout (little endian): the page count (i64), its CRC32C (u32), 4 zero bytes, and one bit for each group of 64 slots that
-/// contains fetched data.
+/// Layout (little endian): the page count (i64), 4 reserved bytes, the CRC32C (u32) of both, and one bit for each group of 64
+/// slots that contains fetched data.
 /// </remarks>
 internal sealed class FetchMarker(IDisk disk, string path)
 {
-    private const int PagesBytes = 12;
+    private const int CrcOffset = 12;
     private const int GroupsOffset = 16;
     private const int MaxBytes = 1 << 20; // more than the bitmap of the largest file needs
 
@@ -56,9 +56,10 @@ internal sealed class FetchMarker(IDisk disk, string path)
     /// </summary>
     public void Set(long pages)
     {
-        Span<byte> content = stackalloc byte[PagesBytes];
+        Span<byte> content = stackalloc byte[GroupsOffset];
+        content.Clear();
         BinaryPrimitives.WriteInt64LittleEndian(content, pages);
-        BinaryPrimitives.WriteUInt32LittleEndian(content[8..], Crc32C.Compute(content[..8]));
+        BinaryPrimitives.WriteUInt32LittleEndian(content[CrcOffset..], Crc32C.Compute(content[..CrcOffset]));
         lock (_gate)
         {
             if (!TryWrite(0, content, syncs: true) || _exists)
@@ -118,7 +119,7 @@ internal sealed class FetchMarker(IDisk disk, string path)
     {
         using IDiskFile file = disk.Open(path, create: false);
         byte[] content = new byte[Math.Clamp(file.Length, GroupsOffset, MaxBytes)];
-        if (SlotRead.TryReadAt(file, 0, content) < PagesBytes)
+        if (SlotRead.TryReadAt(file, 0, content) < GroupsOffset)
             return 0;
         for (int offset = GroupsOffset; offset + sizeof(ulong) <= content.Length; offset += sizeof(ulong))
             _groups.AddToWord(
@@ -126,7 +127,8 @@ internal sealed class FetchMarker(IDisk disk, string path)
                 BinaryPrimitives.ReadUInt64LittleEndian(content.AsSpan(offset))
             );
         long pages = BinaryPrimitives.ReadInt64LittleEndian(content);
-        bool isIntact = BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(8)) == Crc32C.Compute(content.AsSpan(0, 8));
+        bool isIntact =
+            BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(CrcOffset)) == Crc32C.Compute(content.AsSpan(0, CrcOffset));
         return isIntact && pages is >= 0 and < PageStore.MaxPages ? pages : 0;
     }
 

@@ -9,7 +9,8 @@ namespace RaftQueue.Pages;
 /// <remarks>
 /// Layout (little endian): magic u64, format u32, shard u16, 2 zero bytes, sequence u64, index i64, term i64, timestamp i64,
 /// state hash u64, root slot u32, root CRC32C u32, root hash u64, pages u32, slots u32 (an exclusive upper bound for the slots in
-/// use), membership length u32, membership, zero padding, and finally the CRC32C (u32) of all preceding bytes.
+/// use), membership length u32, membership, zero padding, and finally the CRC32C (u32) of all preceding bytes. Readers ignore
+/// the zero bytes, so later releases can store fields there, except in the space that the largest membership needs.
 /// </remarks>
 internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry Root, uint Pages, uint Slots)
 {
@@ -68,19 +69,21 @@ internal sealed record Superblock(CheckpointInfo Info, long Sequence, TableEntry
         return found;
     }
 
-    /// <summary>Decodes a superblock. Returns null if the magic number, format, checksum or a field is invalid.</summary>
+    /// <summary>Decodes a superblock. Returns null if the magic number, checksum or a field is invalid.</summary>
+    /// <exception cref="UnsupportedFormatException">The superblock is intact, but has another format.</exception>
     public static Superblock? TryDecode(ReadOnlySpan<byte> block)
     {
         if (
             block.Length != PageStore.PageSize
             || BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic
-            || BinaryPrimitives.ReadUInt32LittleEndian(block[8..]) != Format
             || BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset])
         )
         {
             return null;
         }
 
+        if (BinaryPrimitives.ReadUInt32LittleEndian(block[8..]) != Format)
+            throw new UnsupportedFormatException("a checkpoint");
         int membershipLength = BinaryPrimitives.ReadInt32LittleEndian(block[80..]);
         if (membershipLength is < 0 or > CheckpointInfo.MaxMembershipBytes)
             return null;

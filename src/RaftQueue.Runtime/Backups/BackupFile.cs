@@ -13,7 +13,8 @@ public sealed class BackupFile : IDisposable
     private readonly List<StoredShard> _shards = [];
 
     /// <summary>
-    /// Reads and verifies the backup. Throws <see cref="BackupCorruptException"/> if it is incomplete or corrupt.
+    /// Reads and verifies the backup. Throws <see cref="BackupCorruptException"/> if it is incomplete or corrupt, and
+    /// <see cref="UnsupportedFormatException"/> if it needs a newer release.
     /// </summary>
     /// <param name="stream">A seekable stream, which is closed with this instance.</param>
     /// <param name="name">The name to use in error messages.</param>
@@ -99,6 +100,8 @@ public sealed class BackupFile : IDisposable
 
     private BackupCorruptException Corrupt(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
 
+    private UnsupportedFormatException Unsupported() => new($"'{_name}'");
+
     private bool TryReadHeader(out string clusterId, out int shards)
     {
         clusterId = "";
@@ -119,6 +122,8 @@ public sealed class BackupFile : IDisposable
             & reader.TryReadInt32(out int format)
             & reader.TryReadText(out string? text)
             & reader.TryReadInt32(out shards);
+        if (format > BackupWriter.Format)
+            throw Unsupported();
         clusterId = text ?? "";
         return isRead && format == BackupWriter.Format && shards is > 0 and <= ushort.MaxValue + 1;
     }
@@ -175,7 +180,7 @@ public sealed class BackupFile : IDisposable
 
     private ReadOnlySpan<byte> PayloadOf(BackupBlock block) => _block.AsSpan(BackupBlock.HeaderBytes, block.Length);
 
-    /// <summary>Reads the next block and verifies its checksum.</summary>
+    /// <summary>Reads the next block and verifies its checksum, and then its kind.</summary>
     private BackupBlock Next()
     {
         long position = _stream.Position;
@@ -183,7 +188,9 @@ public sealed class BackupFile : IDisposable
         if (!BackupBlock.TryRead(_block, out BackupBlock block))
             throw Corrupt(position);
         Read(BackupBlock.HeaderBytes, block.Length);
-        return block.IsIntact(_block) ? block : throw Corrupt(position);
+        if (!block.IsIntact(_block))
+            throw Corrupt(position);
+        return Enum.IsDefined(block.Kind) ? block : throw Unsupported();
     }
 
     private void Read(int at, int count)

@@ -6,7 +6,7 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// Encodes the metadata that the receiver of a checkpoint needs first: <c>[ shard, index, term, timestampMs, stateHash,
-/// membership bin, rootHash, pages ]</c>.
+/// membership bin, rootHash, pages ]</c>. Fields that a later release appends are ignored.
 /// </summary>
 internal static class CheckpointInfoCodec
 {

@@ -19,7 +19,17 @@ public static class DirectoryCheck
         var problems = new List<string>(storage.Problems);
         var notes = new List<string>(storage.Notes);
         foreach (CheckedLog log in storage.Logs)
-            CheckShard(disk, directory, log, problems, notes, progress);
+        {
+            try
+            {
+                CheckShard(disk, directory, log, problems, notes, progress);
+            }
+            catch (UnsupportedFormatException unsupported)
+            {
+                problems.Add($"shard {log.Shard}: {unsupported.Message}");
+            }
+        }
+
         return new CheckReport(problems, notes, storage.Logs);
     }
 

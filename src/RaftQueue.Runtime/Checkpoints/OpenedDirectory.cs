@@ -34,7 +34,7 @@ internal sealed record OpenedDirectory(
             directoryLock?.Dispose();
             if (exception is NodeIdentityMismatchException)
                 throw new NodeStartException(exception.Message, exception);
-            if (exception is DirectoryInUseException or DiskException or StorageCorruptedException)
+            if (exception is DirectoryInUseException or DiskException or StorageCorruptedException or UnsupportedFormatException)
                 throw new NodeStartException($"DataDirectory '{path}' cannot be used: {exception.Message}", exception);
             throw;
         }

@@ -5,7 +5,8 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// The file DIR/shard-N/bootstrap, which holds the initial membership of a new cluster. It is written once all members have
-/// reported that they have no log yet, and is used only while the log is empty. The first log entry supersedes it.
+/// reported that they have no log yet, and is used only while the log is empty. The first log entry supersedes it. It holds a
+/// CRC-32C of the rest of the file, the size of the membership and the membership. Later releases may append fields.
 /// </summary>
 internal static class BootstrapFile
 {
@@ -14,7 +15,8 @@ internal static class BootstrapFile
     public static void Write(CheckpointFiles files, ShardId shard, MembershipRecord membership)
     {
         byte[] encoded = membership.Encode();
-        byte[] content = [.. BitConverter.GetBytes(Crc32C.Compute(encoded)), .. encoded];
+        byte[] body = [.. BitConverter.GetBytes(encoded.Length), .. encoded];
+        byte[] content = [.. BitConverter.GetBytes(Crc32C.Compute(body)), .. body];
         string fresh = PathOf(files, shard) + ".new";
         using (IDiskFile file = files.Disk.Open(fresh, create: true))
         {
@@ -30,6 +32,7 @@ internal static class BootstrapFile
     /// <summary>
     /// Reads the initial membership. Returns null if the file is missing or corrupt, in which case all members are queried again.
     /// </summary>
+    /// <exception cref="UnsupportedFormatException">The file is intact, but its content cannot be decoded.</exception>
     public static MembershipRecord? Read(CheckpointFiles files, ShardId shard)
     {
         if (!files.Disk.FileExists(PathOf(files, shard)))
@@ -37,12 +40,17 @@ internal static class BootstrapFile
         using IDiskFile file = files.Disk.Open(PathOf(files, shard), create: false);
         byte[] content = new byte[Math.Min(file.Length, 64 * 1024)];
         int read = file.ReadAt(0, content);
-        if (read <= CrcBytes)
+        if (read <= CrcBytes + sizeof(int))
             return null;
-        ReadOnlySpan<byte> encoded = content.AsSpan(CrcBytes, read - CrcBytes);
-        if (BitConverter.ToUInt32(content) != Crc32C.Compute(encoded))
+        ReadOnlySpan<byte> body = content.AsSpan(CrcBytes, read - CrcBytes);
+        if (BitConverter.ToUInt32(content) != Crc32C.Compute(body))
             return null;
-        return MembershipRecord.TryDecode(encoded, out MembershipRecord? membership) ? membership : null;
+        uint length = BitConverter.ToUInt32(body);
+        return
+            length <= body.Length - sizeof(int)
+            && MembershipRecord.TryDecode(body.Slice(sizeof(int), (int)length), out MembershipRecord? membership)
+            ? membership
+            : throw new UnsupportedFormatException($"'{PathOf(files, shard)}'");
     }
 
     private static string PathOf(CheckpointFiles files, ShardId shard) => Path.Combine(files.DirectoryOf(shard), "bootstrap");

@@ -6,10 +6,12 @@ namespace RaftQueue.Storage;
 /// <summary>The header in front of every write batch. The format is local to this disk.</summary>
 /// <remarks>
 /// The fixed part is <see cref="FixedSize"/> bytes, little-endian: magic u32, shard row count u16, record count u16, segment i64,
-/// offset i32, data bytes i32, synced-to segment i64 and offset i32, zero u32, CRC32C of segment, offset and data u32, and CRC32C
-/// of the entire header u32. It is followed by the <see cref="ShardRow"/>s, the <see cref="BatchRecord"/>s and the data, which
-/// consists of complete entries. Both checksums cover the segment's sequence number, so that old content of a recycled file is
-/// never accepted, and the offset, so that a misdirected write is not accepted either.
+/// offset i32, data bytes i32, synced-to segment i64 and offset i32, extension bytes u16, reserved u16, CRC32C of segment, offset
+/// and data u32, and CRC32C of the entire header u32. It is followed by the <see cref="ShardRow"/>s, the
+/// <see cref="BatchRecord"/>s, the extension, and the data, which consists of complete entries. The extension is the part of the
+/// header in which later releases store their fields; this release writes none and skips it. Both checksums cover the segment's
+/// sequence number, so that old content of a recycled file is never accepted, and the offset, so that a misdirected write is not
+/// accepted either.
 /// </remarks>
 /// <param name="Position">The position of the batch in the log.</param>
 /// <param name="SyncedTo">The log was synced up to this position when the batch was built.</param>
@@ -26,6 +28,7 @@ internal sealed record BatchHeader(
     public const int FixedSize = 48;
 
     private const uint Magic = 0x4851_4252;
+    private const int ExtensionBytesOffset = 36;
     private const int DataCrcOffset = 40;
     private const int HeaderCrcOffset = 44;
 
@@ -90,6 +93,7 @@ internal sealed record BatchHeader(
             BinaryPrimitives.ReadUInt16LittleEndian(start[4..]),
             BinaryPrimitives.ReadUInt16LittleEndian(start[6..])
         );
+        size += BinaryPrimitives.ReadUInt16LittleEndian(start[ExtensionBytesOffset..]);
         return data >= 0 && position.Offset + (long)size + data <= segmentBytes ? size : 0;
     }
 

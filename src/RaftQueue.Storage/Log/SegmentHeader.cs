@@ -6,9 +6,9 @@ namespace RaftQueue.Storage;
 
 /// <summary>
 /// The first 4 KiB of a segment: magic u64, sequence i64, segment bytes i64, previous segment i64, end of the log in that segment
-/// i32, and a CRC32C u32 of all preceding bytes. The fields have the same layout as in memory. These links chain the segments
-/// into a log, so a segment's exact end is known as soon as it has a successor, and any data after that end is not part of the
-/// log.
+/// i32, 24 reserved bytes, and a CRC32C u32 of all preceding bytes. The fields have the same layout as in memory. These links
+/// chain the segments into a log, so a segment's exact end is known as soon as it has a successor, and any data after that end is
+/// not part of the log.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, WalPosition Previous)
@@ -16,8 +16,8 @@ internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, 
     /// <summary>The space reserved for the header. The first batch starts at this offset.</summary>
     public const int Size = WalFormat.BlockBytes;
 
-    private const ulong Magic = 0x3130_4745_5351_5252;
-    private const int CrcOffset = 36;
+    private const ulong Magic = 0x3130_4745_5351_5252; // "RRQSEG01", of which the last two bytes are the format
+    private const int CrcOffset = 60;
 
     public static string FileName(long sequence) => $"{sequence:D12}{WalFormat.SegmentSuffix}";
 
@@ -39,10 +39,12 @@ internal readonly record struct SegmentHeader(long Sequence, long SegmentBytes, 
         header = default;
         if (block.Length < CrcOffset + sizeof(uint))
             return false;
-        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic)
+        if (!block.StartsWith("RRQSEG"u8))
             return false;
         if (BinaryPrimitives.ReadUInt32LittleEndian(block[CrcOffset..]) != Crc32C.Compute(block[..CrcOffset]))
             return false;
+        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic)
+            throw new UnsupportedFormatException("a segment of the log");
         header = MemoryMarshal.Read<SegmentHeader>(block[8..]);
         return true;
     }

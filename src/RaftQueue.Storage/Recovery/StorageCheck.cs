@@ -33,7 +33,7 @@ public static class StorageCheck
         {
             problems.Add($"{inUse.Message}: stop the node first");
         }
-        catch (NodeIdentityMismatchException otherFormat)
+        catch (Exception otherFormat) when (otherFormat is NodeIdentityMismatchException or UnsupportedFormatException)
         {
             // Skip the remaining checks, because files in another format cannot be interpreted.
             problems.Add(otherFormat.Message);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftQueue.Output;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Storage;
 
@@ -55,9 +56,9 @@ internal static class CheckCommand
             Report("result", "ok", json);
             return ExitCode.Success;
         }
-        catch (BackupCorruptException corrupt)
+        catch (IOException unusable) when (unusable is BackupCorruptException or UnsupportedFormatException)
         {
-            Report("problem", corrupt.Message, json);
+            Report("problem", unusable.Message, json);
             Report("result", "1 problem", json);
             return ExitCode.Failed;
         }

@@ -249,6 +249,63 @@ public sealed class BackupTests
         }
     }
 
+    [Fact]
+    public void ABackupWithTheFieldsOfANewerReleaseIsRestored()
+    {
+        using SimulatedCluster old = Started(79);
+        old.Enqueue(old[1], "a", "1");
+        byte[] extended = Rewritten(BackUp(old, old[1]), (kind, payload) =>
+            kind is BackupBlock.Kinds.Head or BackupBlock.Kinds.Checkpoint
+                ? (kind, [(byte)(payload[0] + 1), .. payload[1..], 0xa1, 0x78])
+                : (kind, payload)
+        );
+        using var fresh = new SimulatedCluster(1, Shards, 80);
+        Assert.Equal(1, fresh.Restore(fresh[1], extended));
+    }
+
+    [Fact]
+    public void ABackupThatNeedsANewerReleaseIsNotReportedAsCorrupt()
+    {
+        using SimulatedCluster old = Started(79);
+        byte[] backup = BackUp(old, old[1]);
+        byte[][] newer =
+        [
+            Rewritten(backup, (kind, payload) => (kind == BackupBlock.Kinds.Pages ? (BackupBlock.Kinds)99 : kind, payload)),
+            Rewritten(backup, (kind, payload) => (kind == BackupBlock.Kinds.End ? (BackupBlock.Kinds)99 : kind, payload)),
+            Rewritten(backup, (kind, payload) =>
+                (kind, kind == BackupBlock.Kinds.Head ? [0x91, BackupWriter.Format + 1] : payload)
+            ),
+        ];
+        foreach (byte[] content in newer)
+        {
+            Exception refusal = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(content), "x"));
+            Assert.StartsWith("'x' was written by a newer release", refusal.Message, StringComparison.Ordinal);
+        }
+
+        backup[^(BackupBlock.HeaderBytes - 4)] = 99; // the kind of the last part, without a matching checksum
+        Assert.Contains("'x' is corrupt", RejectionMessage(backup), StringComparison.Ordinal);
+    }
+
+    /// <summary>Replaces the kind and payload of each part, with valid checksums.</summary>
+    private static byte[] Rewritten(byte[] backup, Func<BackupBlock.Kinds, byte[], (BackupBlock.Kinds, byte[])> change)
+    {
+        var result = new List<byte>();
+        for (int at = 0; at < backup.Length; )
+        {
+            Assert.True(BackupBlock.TryRead(backup.AsSpan(at), out BackupBlock block));
+            (BackupBlock.Kinds kind, byte[] payload) = change(
+                block.Kind,
+                backup.AsSpan(at + BackupBlock.HeaderBytes, block.Length).ToArray()
+            );
+            byte[] part = [.. new byte[BackupBlock.HeaderBytes], .. payload];
+            new BackupBlock(kind, block.Shard, payload.Length).Seal(part);
+            result.AddRange(part);
+            at += BackupBlock.HeaderBytes + block.Length;
+        }
+
+        return [.. result];
+    }
+
     private static string RejectionMessage(byte[] content) =>
         Assert.Throws<BackupCorruptException>(() => new BackupFile(new MemoryStream(content), "x")).Message;
 

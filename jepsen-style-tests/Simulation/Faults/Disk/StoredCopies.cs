@@ -12,8 +12,8 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class StoredCopies
 {
-    public const int HardStateHeader = 24;
-    public const int HardStateRow = 12;
+    public const int HardStateHeader = 40;
+    public const int HardStateRow = 20;
 
     public const int Slots = 2;
 

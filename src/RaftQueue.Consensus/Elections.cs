@@ -128,6 +128,12 @@ internal sealed class Elections
         SetDeadline(RandomTimeout());
     }
 
+    /// <summary>
+    /// Called when the leader campaigns for a later term, which shows that it has stepped down. Ends leader stickiness, which
+    /// would otherwise prevent an election for this node's whole timeout even if the former leader's is much shorter.
+    /// </summary>
+    public void LeaderSteppedDown() => _leaderHeardMs = Never;
+
     /// <summary>Called when the node becomes a follower again. Discards the votes of the current round.</summary>
     public void RoundEnded()
     {

@@ -9,6 +9,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
 
     public RaftOptions Options { get; } = options;
 
+    public PeerTimeouts PeerTimeouts { get; } = new(options);
+
     public LogView Log { get; } = log;
 
     public Membership Membership { get; } = new();

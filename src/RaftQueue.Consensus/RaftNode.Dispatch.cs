@@ -70,6 +70,8 @@ public sealed partial class RaftNode
         switch (message.Kind)
         {
             case MessageKind.PreVote:
+                if (Leader == message.From && message.Term > Term)
+                    _elections.LeaderSteppedDown();
                 _elections.HandlePreVote(message);
                 break;
             case MessageKind.PreVoteReply:

@@ -393,9 +393,11 @@ public sealed partial class RaftNode
         return Role == Role.Leader && _transfer.Begin(to);
     }
 
-    public void ConnectionOpened(NodeId peer, long nowMs)
+    /// <summary>Reports a new connection, with the timeouts that the peer is configured with, or 0 if unknown.</summary>
+    public void ConnectionOpened(NodeId peer, long nowMs, int heartbeatMs = 0, int electionTimeoutMs = 0)
     {
         AdvanceTo(nowMs);
+        _state.PeerTimeouts.Opened(peer, heartbeatMs, electionTimeoutMs);
         _elections.PeerOpened(peer);
         if (Role == Role.Leader)
             _replication.PeerOpened(peer);
@@ -408,6 +410,7 @@ public sealed partial class RaftNode
     public void ConnectionClosed(NodeId peer, long nowMs)
     {
         AdvanceTo(nowMs);
+        _state.PeerTimeouts.Closed(peer);
         if (!_elections.HardStateLost)
             _elections.PeerClosed(peer);
     }

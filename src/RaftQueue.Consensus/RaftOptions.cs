@@ -17,6 +17,7 @@ public sealed record RaftOptions
     /// </summary>
     public int ElectionTimeoutMs { get; init; } = 300;
 
+    /// <summary>The heartbeat interval. A leader uses a shorter one while a peer that needs it is connected.</summary>
     public int HeartbeatMs { get; init; } = 50;
 
     /// <summary>

@@ -11,8 +11,6 @@ public sealed class HandshakeTests
         { "ClusterId", "c", "d" },
         { "Shards", "4", "5" },
         { "Durability", "quorum-fsync", "quorum-memory" },
-        { "HeartbeatMs", "50", "60" },
-        { "ElectionTimeoutMs", "300", "500" },
         { "EntryFormat", EntryHeader.CurrentFormat.ToString(), "7" },
         { "ApplyLevel", EntryHeader.CurrentApplyLevel.ToString(), "7" },
         { "CheckpointFormat", "1", "7" },
@@ -25,8 +23,6 @@ public sealed class HandshakeTests
             "ClusterId" => handshake with { ClusterId = "d" },
             "Shards" => handshake with { Shards = 5 },
             "Durability" => handshake with { Durability = "quorum-memory" },
-            "HeartbeatMs" => handshake with { HeartbeatMs = 60 },
-            "ElectionTimeoutMs" => handshake with { ElectionTimeoutMs = 500 },
             "EntryFormat" => handshake with { EntryFormat = 7 },
             "ApplyLevel" => handshake with { ApplyLevel = 7 },
             "CheckpointFormat" => handshake with { CheckpointFormat = 7 },
@@ -79,6 +75,19 @@ public sealed class HandshakeTests
     public void EqualSettingsAgree() =>
         Assert.Null(
             Handshake.Compare(TestNode.HandshakeOf(1, 2), TestNode.HandshakeOf(2, 1) with { Blank = true, HttpAddress = "x:1" })
+        );
+
+    [Fact]
+    public void TimeoutsMayDiffer() =>
+        Assert.Null(
+            Handshake.Compare(
+                TestNode.HandshakeOf(1, 2),
+                TestNode.HandshakeOf(2, 1) with
+                {
+                    HeartbeatMs = 1_000,
+                    ElectionTimeoutMs = 6_000,
+                }
+            )
         );
 
     [Fact]

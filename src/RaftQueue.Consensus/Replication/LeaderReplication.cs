@@ -18,7 +18,7 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// A peer is not considered able to take over leadership if its apply loop has been stalled for longer than the election
-    /// timeout divided by this value.
+    /// timeout, its own or the leader's, divided by this value.
     /// </summary>
     private const int ProgressDivisor = 4;
 
@@ -220,6 +220,7 @@ internal sealed class LeaderReplication
     /// <summary>Called for a new connection. Messages that were in flight on the old connection may have been lost.</summary>
     public void PeerOpened(NodeId id)
     {
+        HeartbeatDueMs = Math.Min(HeartbeatDueMs, _state.NowMs + _state.PeerTimeouts.HeartbeatMs);
         if (PeerOf(id) is not { } peer)
             return;
         if (peer.State == ProgressState.Replicate)
@@ -302,7 +303,7 @@ internal sealed class LeaderReplication
 
     private void BroadcastHeartbeat()
     {
-        HeartbeatDueMs = _state.NowMs + _state.Options.HeartbeatMs;
+        HeartbeatDueMs = _state.NowMs + _state.PeerTimeouts.HeartbeatMs;
         SendRound();
         foreach (Progress peer in _peers)
         {
@@ -408,7 +409,7 @@ internal sealed class LeaderReplication
     /// entries.
     /// </summary>
     private bool CouldLead(Progress peer) =>
-        peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs / ProgressDivisor
+        peer.ApplyStuckMs <= Math.Min(_state.Options.ElectionTimeoutMs, ElectionTimeoutMsOf(peer)) / ProgressDivisor
         && peer.Match >= _state.CommitIndex
         && IsPersisting(peer);
 
@@ -439,9 +440,11 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Returns whether the peer's disk is full. Peers do not report this directly, so it is inferred when a peer is unfit to lead
-    /// although its apply loop is not stalled.
+    /// although its apply loop is not stalled, which the peer decides by its own election timeout.
     /// </summary>
-    private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= _state.Options.ElectionTimeoutMs;
+    private bool IsFull(Progress peer) => peer.IsUnfit && peer.ApplyStuckMs <= ElectionTimeoutMsOf(peer);
+
+    private int ElectionTimeoutMsOf(Progress peer) => _state.PeerTimeouts.ElectionTimeoutMsOf(peer.Id);
 
     private long CapacityOf(NodeId id)
     {

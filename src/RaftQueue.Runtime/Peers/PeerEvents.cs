@@ -18,12 +18,13 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
     public void Connected(NodeId peer, Handshake theirs)
     {
         node.Log.Info($"node {peer} is connected, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}");
+        LogDifferentTimeouts(theirs);
         replica.Post(now =>
         {
             replica.Peers.Connected(peer, theirs);
             foreach (ShardReplica shard in replica.Shards)
             {
-                shard.Raft.ConnectionOpened(peer, now / 1000);
+                shard.Raft.ConnectionOpened(peer, now / 1000, theirs.HeartbeatMs, theirs.ElectionTimeoutMs);
                 shard.Router.Reconnected(peer, now);
                 shard.SkipsCheckpoint.Add(peer);
             }
@@ -128,6 +129,17 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             replica.Bootstrap.DetectRunningCluster(shard, message);
             shard.Raft.Step(message, nowMicroseconds / 1000);
         }
+    }
+
+    private void LogDifferentTimeouts(Handshake theirs)
+    {
+        NodeOptions own = node.Options;
+        if (theirs.HeartbeatMs == own.HeartbeatMs && theirs.ElectionTimeoutMs == own.ElectionTimeoutMs)
+            return;
+        node.Log.Warning(
+            $"HeartbeatMs and ElectionTimeoutMs are {own.HeartbeatMs} and {own.ElectionTimeoutMs} here, "
+                + $"and {theirs.HeartbeatMs} and {theirs.ElectionTimeoutMs} on node {theirs.Node}"
+        );
     }
 
     /// <summary>Returns false if the same message was logged within the last 30 seconds.</summary>

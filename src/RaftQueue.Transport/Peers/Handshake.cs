@@ -66,8 +66,6 @@ public sealed record Handshake : IControlMessage<Handshake>
             ?? Address(mine, theirs)
             ?? Difference("Shards", mine.Shards, theirs.Shards, node)
             ?? Difference("Durability", mine.Durability, theirs.Durability, node)
-            ?? Difference("HeartbeatMs", mine.HeartbeatMs, theirs.HeartbeatMs, node)
-            ?? Difference("ElectionTimeoutMs", mine.ElectionTimeoutMs, theirs.ElectionTimeoutMs, node)
             ?? Difference("EntryFormat", mine.EntryFormat, theirs.EntryFormat, node)
             ?? Difference("ApplyLevel", mine.ApplyLevel, theirs.ApplyLevel, node)
             ?? Difference("CheckpointFormat", mine.CheckpointFormat, theirs.CheckpointFormat, node);

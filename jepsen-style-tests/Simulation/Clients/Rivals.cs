@@ -13,16 +13,16 @@ namespace RaftQueue.Simulation;
 internal sealed class Rivals(SimulatedCluster cluster)
 {
     /// <summary>
-    /// How long a stalled leader may keep its leadership while a voter is unreachable (ten election timeouts). That voter might
+    /// For how many election timeouts a stalled leader may keep its leadership while a voter is unreachable. That voter might
     /// be able to lead, so after this time the leader must step down to let it try.
     /// </summary>
-    private const long SilenceMicroseconds = 10 * 300_000;
+    private const long SilenceTimeouts = 10;
 
     /// <summary>
-    /// The time that a leader needs to notice that a voter is unreachable: one election timeout after its last response, plus the
-    /// time for messages in flight.
+    /// A leader notices that a voter is unreachable one election timeout after its last response, plus this time for messages in
+    /// flight.
     /// </summary>
-    private const long NoticedMicroseconds = 350_000;
+    private const long InFlightMicroseconds = 50_000;
 
     /// <summary>
     /// A follower that lacks some of the leader's entries counts as a possible successor only if its durable index advanced
@@ -47,6 +47,7 @@ internal sealed class Rivals(SimulatedCluster cluster)
     /// </summary>
     public long? Since(SimulatedNode leader, ShardReplica replica, long stalledSince, long now)
     {
+        long timeout = leader.Node!.Parts.Shared.Options.ElectionTimeoutMs * 1000L;
         bool someAble = false;
         long? silent = null;
         foreach (SimulatedNode other in cluster.Nodes)
@@ -55,7 +56,8 @@ internal sealed class Rivals(SimulatedCluster cluster)
                 continue;
             if (!IsReachable(leader, other))
             {
-                long lost = Math.Max(stalledSince, _reachedAt.GetValueOrDefault((leader.Id, other.Id)) + NoticedMicroseconds);
+                long noticed = _reachedAt.GetValueOrDefault((leader.Id, other.Id)) + timeout + InFlightMicroseconds;
+                long lost = Math.Max(stalledSince, noticed);
                 silent = Math.Min(silent ?? long.MaxValue, lost);
                 continue;
             }
@@ -70,7 +72,7 @@ internal sealed class Rivals(SimulatedCluster cluster)
         if (!MayStoreVotes(leader, replica))
             _tooFewUntil[key] = now;
         long? able = someAble ? Math.Max(stalledSince, _noneUntil.GetValueOrDefault(key)) + NetworkAllowanceMicroseconds : null;
-        long? soonest = Earlier(able, silent + SilenceMicroseconds);
+        long? soonest = Earlier(able, silent + (SilenceTimeouts * timeout));
         return soonest is { } since ? Math.Max(since, _tooFewUntil.GetValueOrDefault(key) + NetworkAllowanceMicroseconds) : null;
     }
 

@@ -23,6 +23,7 @@ internal static class Shapes
                 FaultGapMs = gapMs,
                 Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
                 SkewedClocks = [1],
+                SlowNodes = [],
                 NetworkConditions =
                     seed % 2 == 0
                         ? new NetworkConditions()

@@ -77,6 +77,9 @@ internal sealed record SeedPlan
     /// </summary>
     public required IReadOnlyList<int> SkewedClocks { get; init; }
 
+    /// <summary>The ids of the nodes that have longer timeouts than the others, as during a rolling change.</summary>
+    public IReadOnlyList<int> SlowNodes { get; init; } = [];
+
     /// <summary>
     /// Whether a bit flips in one node's state, usually while too many nodes are down for a majority to decide which state is
     /// correct.
@@ -111,6 +114,7 @@ internal sealed record SeedPlan
             ResidentPages = UsualResidentPages + (int)random.NextBelow(MaxResidentPages + 1 - UsualResidentPages),
             HealsMajorityFirst = OneIn(2) | streams.Open("majority too").NextBelow(5) < 2,
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, Weight(pattern, streams)))],
+            SlowNodes = DrawSlowNodes(nodes, streams.Open("timeouts")),
             SkewedClocks = GenerateSkewedClocks(nodes, random),
             CorruptsState = streams.Open("spoiled state").NextBelow(12) == 0,
         };
@@ -131,8 +135,12 @@ internal sealed record SeedPlan
         + $"reads, {MaxQueuedBytes} bytes per connection, "
         + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
         + $"{(CorruptsState ? "a bit flips in a state, " : "")}{NetworkConditions}, "
+        + (SlowNodes.Count > 0 ? $"long timeouts on {string.Join(' ', SlowNodes)}, " : "")
         + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
+
+    private static List<int> DrawSlowNodes(int nodes, SplitMix64 random) =>
+        random.NextBelow(6) == 0 ? [.. Enumerable.Range(1, nodes).Where(_ => random.NextBelow(2) == 0)] : [];
 
     private static List<int> GenerateSkewedClocks(int nodes, SplitMix64 random)
     {

@@ -55,6 +55,8 @@ internal sealed partial class SeedRun : IDisposable
                 CheckpointLogMiB = 1,
                 ResidentPagesPerShard = plan.ResidentPagesFor(workload),
                 MemoryBudgetMiB = 64,
+                HeartbeatMs = plan.SlowNodes.Contains(options.NodeId.Value) ? 200 : options.HeartbeatMs,
+                ElectionTimeoutMs = plan.SlowNodes.Contains(options.NodeId.Value) ? 600 : options.ElectionTimeoutMs,
                 MaxPendingRequests = plan.MaxPendingRequests,
                 MaxPendingBytes = plan.MaxPendingBytes,
                 MaxLeaseWaiters = plan.MaxLeaseWaiters,

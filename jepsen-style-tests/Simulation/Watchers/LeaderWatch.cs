@@ -16,7 +16,9 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
     /// How long a stalled leader may take to step down: one election timeout (or the time for news of another leader to arrive),
     /// plus the time until its next periodic check.
     /// </summary>
-    private const long MaxStuckMs = 300 + 100;
+    private const long MaxStuckMs = DefaultElectionTimeoutMs + 100;
+
+    private const long DefaultElectionTimeoutMs = 300;
 
     private const long MaxLateMs = 200;
 
@@ -92,10 +94,11 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
         if (Math.Min(log, apply) == long.MaxValue)
             return;
         long since = Math.Max(Math.Min(log, apply), node.PausedUntilMicroseconds);
+        long extraTimeoutMs = node.Node!.Parts.Shared.Options.ElectionTimeoutMs - DefaultElectionTimeoutMs;
         _checker.ObserveProgress(
             replica.Shard,
             node.Id,
-            _rivals.Since(node, replica, since, nowMicroseconds) / 1000,
+            (_rivals.Since(node, replica, since, nowMicroseconds) / 1000) + extraTimeoutMs,
             nowMicroseconds / 1000
         );
     }

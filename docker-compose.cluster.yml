@@ -24,6 +24,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   environment:
     - RaftQueue__AdminToken
+    - RaftQueue__PreviousAdminToken
   # The first node to start generates a random ClusterSecret, with which the nodes authenticate each other.
   # It is stored in the 'secret' volume.
   entrypoint:

@@ -15,6 +15,9 @@ public interface IFaktoryConnection
     /// <summary>Reports that the client's HELLO had a wrong password or none.</summary>
     void ReportFailedLogin(bool isPasswordMissing);
 
+    /// <summary>Reports that the client's HELLO had the previous password, which is accepted only during a rotation.</summary>
+    void ReportPreviousPassword();
+
     /// <summary>Marks the start of a command. The connection is not idle until <see cref="End"/> is called.</summary>
     void Begin();
 

@@ -55,12 +55,15 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         try
         {
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
-            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "") == false)
+            bool isPrevious = false;
+            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "", out isPrevious) == false)
             {
                 client.ReportFailedLogin(isPasswordMissing: string.IsNullOrEmpty(hello.RootElement.Text("pwdhash")));
                 return "Invalid password";
             }
 
+            if (isPrevious)
+                client.ReportPreviousPassword();
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }

@@ -24,7 +24,7 @@ internal static class SqsEndpoint
 
     private static readonly ClientProtocol Protocol = new(
         "SQS",
-        static (request, token, _) => token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
+        static (request, accepted) => accepted.Token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
         static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
     );
 

@@ -32,10 +32,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public OpenConnections Connections => connections;
 
-    /// <summary>
-    /// Gets the service that issues and validates the dashboard's session cookies, or null if no admin token is required.
-    /// </summary>
-    public BrowserSession? Sessions { get; } = options.AdminToken is { } token ? new BrowserSession(token, clock) : null;
+    /// <summary>Gets the tokens with which clients authenticate. Empty if no token is required.</summary>
+    public AcceptedToken[] Tokens { get; } = AcceptedToken.From(options, clock);
 
     public AuthenticationLog AuthenticationLog { get; } = new(logger, clock);
 

@@ -15,10 +15,15 @@ internal static class Authentication
     /// Returns whether the request has the token or does not need it. The response to any request without the token is the last
     /// on its connection and is sent through a small buffer, because the client may never read it.
     /// </summary>
-    public static bool Admit(HttpContext http, ServerContext server, ClientProtocol protocol, AdminToken token, bool isPublic)
+    public static bool Admit(HttpContext http, ServerContext server, ClientProtocol protocol, bool isPublic)
     {
-        if (protocol.HasToken(http.Request, token, server.Sessions!))
+        if (FindToken(http.Request, server, protocol) is { } accepted)
+        {
+            if (accepted.IsPrevious)
+                server.AuthenticationLog.PreviousTokenUsed(protocol.Name, http.Connection.RemoteIpAddress);
             return true;
+        }
+
         http.Response.Headers.Connection = "close";
         if (isPublic)
             ShrinkSendBuffer(http);
@@ -29,6 +34,22 @@ internal static class Authentication
                 isTokenMissing: http.Request.Headers.Authorization.Count == 0
             );
         return isPublic;
+    }
+
+    /// <summary>
+    /// Returns the first accepted token that the request carries, or null. All tokens are compared, so that the time taken does
+    /// not reveal which one matched.
+    /// </summary>
+    public static AcceptedToken? FindToken(HttpRequest request, ServerContext server, ClientProtocol protocol)
+    {
+        AcceptedToken? found = null;
+        foreach (AcceptedToken accepted in server.Tokens)
+        {
+            if (protocol.HasToken(request, accepted))
+                found ??= accepted;
+        }
+
+        return found;
     }
 
     private static void ShrinkSendBuffer(HttpContext http)

@@ -5,11 +5,11 @@ namespace RaftQueue.Server.Http;
 
 /// <summary>Defines how one kind of client authenticates and receives errors.</summary>
 /// <param name="Name">The protocol's name in the log.</param>
-/// <param name="HasToken">Returns whether a request carries the cluster's token or a valid browser session.</param>
+/// <param name="HasToken">Returns whether a request carries the given token or one of its browser sessions.</param>
 /// <param name="RefuseAsync">Sends an error response in the format that this kind of client expects.</param>
 internal sealed record ClientProtocol(
     string Name,
-    Func<HttpRequest, AdminToken, BrowserSession, bool> HasToken,
+    Func<HttpRequest, AcceptedToken, bool> HasToken,
     Func<HttpContext, Problem, Task> RefuseAsync
 )
 {
@@ -19,7 +19,8 @@ internal sealed record ClientProtocol(
     /// </summary>
     public static readonly ClientProtocol Api = new(
         "HTTP",
-        static (request, token, sessions) => token.MatchesHeader(request.Headers.Authorization) || sessions.IsValid(request),
+        static (request, accepted) =>
+            accepted.Token.MatchesHeader(request.Headers.Authorization) || accepted.Sessions.IsValid(request),
         static (http, problem) =>
         {
             if (problem.Code == ProblemCode.Unauthorized)

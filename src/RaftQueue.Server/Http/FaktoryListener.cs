@@ -51,16 +51,29 @@ internal sealed class FaktoryListener : IDisposable
     private sealed class Client(ServerContext server, ConnectionContext connection) : IFaktoryConnection
     {
         private readonly OpenConnection? _tracked = connection.Features.Get<OpenConnection>();
+        private bool _usesPreviousToken;
 
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
 
         public CancellationToken Closed => connection.ConnectionClosed;
 
+        private IPAddress? Address => (connection.RemoteEndPoint as IPEndPoint)?.Address;
+
         public void ReportFailedLogin(bool isPasswordMissing) =>
-            server.AuthenticationLog.Failed("Faktory", (connection.RemoteEndPoint as IPEndPoint)?.Address, isPasswordMissing);
+            server.AuthenticationLog.Failed("Faktory", Address, isPasswordMissing);
+
+        public void ReportPreviousPassword()
+        {
+            _usesPreviousToken = true;
+            server.AuthenticationLog.PreviousTokenUsed("Faktory", Address);
+        }
 
         public void Begin()
         {
+            // A connection authenticates only once and may stay open for days. Each command counts as a use of the token, so that
+            // the log keeps naming the clients that could not reconnect without it.
+            if (_usesPreviousToken)
+                ReportPreviousPassword();
             server.Enter();
             _tracked?.Begin();
         }

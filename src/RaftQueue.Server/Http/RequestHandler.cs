@@ -118,7 +118,7 @@ internal static class RequestHandler
     /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
     private static Problem? Refuse(HttpContext http, ServerContext server, ClientProtocol protocol)
     {
-        if (server.Options.AdminToken is not { } token)
+        if (server.Tokens.Length == 0)
         {
             if (
                 !server.HostNames.Allows(http.Request)
@@ -130,7 +130,7 @@ internal static class RequestHandler
                         + $"add it to this node's AllowedHosts setting."
                 );
         }
-        else if (!Authentication.Admit(http, server, protocol, token, AllowsAnonymous(http)))
+        else if (!Authentication.Admit(http, server, protocol, AllowsAnonymous(http)))
         {
             return http.Request.Headers.Authorization.Count == 0 ? NoToken : WrongToken;
         }

@@ -109,4 +109,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(22, LogLevel.Error, "{Message}")]
     public static partial void NodeError(ILogger logger, Exception? exception, string message);
+
+    [LoggerMessage(23, LogLevel.Warning, "The {Protocol} client at {Client} still uses PreviousAdminToken")]
+    public static partial void PreviousTokenUsed(ILogger logger, string protocol, IPAddress? client);
 }

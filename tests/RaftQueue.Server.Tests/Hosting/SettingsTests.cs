@@ -141,6 +141,20 @@ public sealed class SettingsTests
     }
 
     [Theory]
+    [InlineData(null, "s3cret-0123456789", "RaftQueue:AdminToken is missing; it is required if RaftQueue:PreviousAdminToken")]
+    [InlineData("0123456789abcdef", "s3cret", "RaftQueue:PreviousAdminToken has an invalid value, which is not shown")]
+    [InlineData("s3cret-0123456789", "s3cret-0123456789", "RaftQueue:PreviousAdminToken is the same as RaftQueue:AdminToken")]
+    public void AnInvalidPreviousAdminTokenIsRejectedAndNeverShown(string? current, string previous, string expected)
+    {
+        Dictionary<string, string?> settings = new(ValidSettings()) { ["RaftQueue:PreviousAdminToken"] = previous };
+        if (current is not null)
+            settings["RaftQueue:AdminToken"] = current;
+        string message = Assert.Throws<SettingsException>(() => Read(settings)).Message;
+        Assert.StartsWith(expected, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("--AdminToken=s3cret")]
     [InlineData("--AdminToken", "s3cret")]
     [InlineData("--RaftQueue:AdminToken", "my", "s3cret")]

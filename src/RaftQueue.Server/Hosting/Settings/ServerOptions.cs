@@ -25,7 +25,7 @@ public sealed record ServerOptions
     public HttpAddress? Faktory { get; init; }
 
     /// <summary>
-    /// The password that Faktory clients must present, derived from <see cref="AdminToken"/>, or null if they need none.
+    /// The password that Faktory clients must present, derived from the admin tokens, or null if they need none.
     /// </summary>
     public FaktoryPassword? FaktoryPassword { get; init; }
 
@@ -43,6 +43,9 @@ public sealed record ServerOptions
 
     /// <summary>The token that clients must present, or null if no authentication is required.</summary>
     public AdminToken? AdminToken { get; init; }
+
+    /// <summary>A second token that is accepted while <see cref="AdminToken"/> is being rotated, or null.</summary>
+    public AdminToken? PreviousAdminToken { get; init; }
 
     /// <summary>Whether clients on other machines may connect without a token.</summary>
     public bool AllowAnonymous { get; init; }

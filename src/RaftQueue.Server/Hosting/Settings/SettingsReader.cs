@@ -30,7 +30,7 @@ internal static class SettingsReader
         int heartbeat = settings.Integer("HeartbeatMs", 1, 10_000, 50);
         HttpAddress http = ReadHttp(settings);
         HttpAddress? faktory = ReadFaktory(settings, http);
-        string? adminToken = settings.Secret("AdminToken", AdminToken.Rule, AdminToken.IsValid);
+        (string? adminToken, string? previousToken) = ReadAdminTokens(settings);
         ServerOptions options = settings.Fill(
             new ServerOptions
             {
@@ -39,11 +39,12 @@ internal static class SettingsReader
                 DataDirectory = settings.Text("DataDirectory", "a directory", path => path.Length > 0),
                 Http = http,
                 Faktory = faktory,
-                FaktoryPassword = faktory is null || adminToken is null ? null : new FaktoryPassword(adminToken),
+                FaktoryPassword = faktory is null || adminToken is null ? null : new FaktoryPassword(adminToken, previousToken),
                 Peer = settings.Text("Peer", PeerRule, IsHostAndPort),
                 PeerTls = settings.Has("PeerTls") ? new PeerCertificate(settings.Section("PeerTls")) : null,
                 ClusterSecret = ReadClusterSecret(settings),
                 AdminToken = adminToken is null ? null : new AdminToken(adminToken),
+                PreviousAdminToken = previousToken is null ? null : new AdminToken(previousToken),
                 AllowAnonymous = settings.Bool("AllowAnonymous", defaultValue: false),
                 AllowedHosts = ReadAllowedHosts(settings),
                 TrustedProxies = ReadProxies(settings),
@@ -96,6 +97,20 @@ internal static class SettingsReader
             IsHostAndPort(text.Replace("*:", "0.0.0.0:", StringComparison.Ordinal))
                 ? HttpAddress.TryParse($"{(http.IsHttps ? "https" : "http")}://{text}")
                 : null;
+    }
+
+    private static (string? Current, string? Previous) ReadAdminTokens(SettingsSection settings)
+    {
+        string? current = settings.Secret("AdminToken", AdminToken.Rule, AdminToken.IsValid);
+        string? previous = settings.Secret("PreviousAdminToken", AdminToken.Rule, AdminToken.IsValid);
+        if (previous is null)
+            return (current, null);
+        (string currentPath, string previousPath) = (settings.PathOf("AdminToken"), settings.PathOf("PreviousAdminToken"));
+        if (current is null)
+            throw new SettingsException($"{currentPath} is missing; it is required if {previousPath} is set.");
+        return current == previous
+            ? throw new SettingsException($"{previousPath} is the same as {currentPath}; it must be the token to be replaced.")
+            : (current, previous);
     }
 
     private static ClusterSecret? ReadClusterSecret(SettingsSection settings)

@@ -87,5 +87,22 @@ public sealed class AuthenticationLogTests
         );
     }
 
+    [Fact]
+    public void ThePreviousTokenIsLoggedEveryMinuteWithALimitOfItsOwn()
+    {
+        var clock = new ManualClock();
+        using var log = new RecordedLog();
+        var authentication = new AuthenticationLog(log, clock);
+        for (int minute = 1; minute <= 2; minute++)
+        {
+            for (int i = 0; i < 1000; i++)
+                authentication.Failed("HTTP", new IPAddress(i), isTokenMissing: false);
+            for (int i = 0; i < 1000; i++)
+                authentication.PreviousTokenUsed("HTTP", new IPAddress(i));
+            Assert.Equal(10 * minute, log.Lines.Count(line => line.Contains("PreviousAdminToken", StringComparison.Ordinal)));
+            clock.Advance(TimeSpan.FromMinutes(1));
+        }
+    }
+
     private static bool IsAboutAuthentication(string line) => line.Contains("authentication", StringComparison.OrdinalIgnoreCase);
 }

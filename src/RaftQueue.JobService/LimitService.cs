@@ -59,7 +59,7 @@ public sealed class LimitService(Node node)
             {
                 bool isRead =
                     CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-                    && result.Body.TryReadArrayHeader(out _)
+                    && result.Body.TryReadRecordHeader(2, out _)
                     && result.Body.TryReadBool(out _);
                 Invariant.That(
                     isRead & result.Body.TryReadRaw(out ReadOnlySpan<byte> view),

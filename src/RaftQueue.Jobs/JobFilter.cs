@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct JobFilter
 {
-    private const int FieldCount = 8; // Not counting the optional trailing fields, Retrying and Group.
+    private const int RequiredFields = 8;
     internal const int AllStates = (1 << JobStates.Count) - 1;
 
     /// <summary>The queue, or empty for all queues.</summary>
@@ -48,11 +48,7 @@ public ref struct JobFilter
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(
-            !Group.IsEmpty ? FieldCount + 2
-            : Retrying is null ? FieldCount
-            : FieldCount + 1
-        );
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         writer.WriteStringOrNil(Queue);
         writer.WriteInt64(States);
         writer.WriteStringOrNil(Type);
@@ -61,11 +57,9 @@ public ref struct JobFilter
         writer.WriteStringOrNil(Worker);
         writer.WriteInt64OrNil(CreatedAfterMs);
         writer.WriteInt64OrNil(CreatedBeforeMs);
-        if (Retrying is { } retrying)
-            writer.WriteBool(retrying);
-        else if (!Group.IsEmpty)
-            writer.WriteNil();
-        if (!Group.IsEmpty)
+        if (record.BeginOptional(Retrying is not null))
+            writer.WriteBool(Retrying is true);
+        if (record.BeginOptional(!Group.IsEmpty))
             writer.WriteString(Group);
     }
 
@@ -74,8 +68,7 @@ public ref struct JobFilter
     {
         filter = default;
         var reader = new MessagePackReader(encoded);
-        return reader.TryReadArrayHeader(out int count)
-            && count is >= FieldCount and <= FieldCount + 2
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadStringOrNil(out filter.Queue)
             && (filter.Queue.IsEmpty || QueueName.IsValid(filter.Queue))
             && reader.TryReadInt32(out filter.States)
@@ -86,8 +79,9 @@ public ref struct JobFilter
             && reader.TryReadStringOrNil(JobLimits.MaxWorkerBytes, out filter.Worker)
             && reader.TryReadInt64OrNil(out filter.CreatedAfterMs)
             && reader.TryReadInt64OrNil(out filter.CreatedBeforeMs)
-            && (count == FieldCount || reader.TryReadBoolOrNil(out filter.Retrying))
-            && (count < FieldCount + 2 || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out filter.Group));
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBoolOrNil(out filter.Retrying))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out filter.Group))
+            && reader.TryEndRecord(rest);
     }
 
     internal readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;

@@ -9,9 +9,8 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct JobSpec
 {
-    // The number of required fields. Up to four optional fields follow: the group, the dependencies, the limits and a dead job's
-    // error.
-    private const int FieldCount = 14;
+    private const int RequiredUniqueFields = 4;
+    private const int RequiredFields = 14;
 
     public PayloadKind PayloadKind;
     public ReadOnlySpan<byte> Payload;
@@ -56,20 +55,9 @@ public ref struct JobSpec
     /// </summary>
     internal ProducerSettings ProducerSettings;
 
-    private readonly int WrittenFields =>
-        FieldCount
-        + (
-            IsDead ? 4
-            : !Limits.IsEmpty ? 3
-            : !DependsOn.IsEmpty ? 2
-            : !Group.IsEmpty ? 1
-            : 0
-        );
-
     public readonly void Write(in MessagePackWriter writer)
     {
-        int fields = WrittenFields;
-        writer.WriteArrayHeader(fields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         writer.WritePayloadOrNil(PayloadKind, Payload);
         writer.WriteStringOrNil(ContentType);
         writer.WriteRawOrNil(Content);
@@ -83,14 +71,16 @@ public ref struct JobSpec
         writer.WriteInt64OrNil(KeepMs);
         writer.WriteInt64OrNil(KeepDeadMs);
         writer.WriteInt64OrNil(TimeoutMs);
-        if (fields > FieldCount)
-            writer.WriteStringOrNil(Group);
-        if (fields > FieldCount + 1)
-            writer.WriteRawOrNil(DependsOn);
-        if (fields > FieldCount + 2)
-            writer.WriteRawOrNil(Limits);
-        if (fields > FieldCount + 3)
-            writer.WriteStringOrNil(Error);
+        if (record.BeginOptional(!Group.IsEmpty))
+            writer.WriteString(Group);
+        if (record.BeginOptional(!DependsOn.IsEmpty))
+            writer.WriteRaw(DependsOn);
+        if (record.BeginOptional(!Limits.IsEmpty))
+            writer.WriteRaw(Limits);
+        if (record.BeginOptional(IsDead))
+            writer.WriteBool(true);
+        if (record.BeginOptional(IsDead && !Error.IsEmpty))
+            writer.WriteString(Error);
     }
 
     /// <summary>
@@ -100,17 +90,15 @@ public ref struct JobSpec
     {
         JobSpec read = default;
         bool isValid =
-            reader.TryReadArrayHeader(out int count)
-            && count is >= FieldCount and <= FieldCount + 4
+            reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)
-            && (count == FieldCount || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.Group))
-            && (count < FieldCount + 2 || DependencyList.TryRead(ref reader, out read.DependsOn))
-            && (count < FieldCount + 3 || LimitNames.TryRead(ref reader, out read.Limits))
-            && (
-                count < FieldCount + 4
-                || (read.DependsOn.IsEmpty && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
-            );
-        read.IsDead = count == FieldCount + 4;
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.Group))
+            && (reader.TryReadAbsent(ref rest) || DependencyList.TryRead(ref reader, out read.DependsOn))
+            && (reader.TryReadAbsent(ref rest) || LimitNames.TryRead(ref reader, out read.Limits))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBool(out read.IsDead))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
+            && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
+            && reader.TryEndRecord(rest);
         spec = read;
         return isValid;
     }
@@ -144,7 +132,7 @@ public ref struct JobSpec
             return;
         }
 
-        writer.WriteArrayHeader(4);
+        writer.WriteRecordHeader(RequiredUniqueFields);
         writer.WriteString(UniqueKey);
         writer.WriteInt64((byte)UniqueUntil);
         writer.WriteInt64(UniqueWindowMs);
@@ -154,11 +142,12 @@ public ref struct JobSpec
     private bool TryReadUnique(scoped ref MessagePackReader reader) =>
         reader.TryReadNil()
         || (
-            reader.TryReadArray(4)
+            reader.TryReadRecordHeader(RequiredUniqueFields, out int rest)
             && reader.TryReadStringOrNil(JobLimits.MaxKeyBytes, out UniqueKey)
             && !UniqueKey.IsEmpty
             && reader.TryReadEnum(out UniqueUntil)
             && reader.TryReadDuration(out UniqueWindowMs)
             && reader.TryReadEnum(out OnConflict)
+            && reader.TryEndRecord(rest)
         );
 }

@@ -9,6 +9,8 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal static class MessagePackJobExtensions
 {
+    private const int RequiredRetryFields = 4;
+
     public static void WriteStringOrNil(this in MessagePackWriter writer, ReadOnlySpan<byte> utf8)
     {
         if (utf8.IsEmpty)
@@ -62,16 +64,19 @@ internal static class MessagePackJobExtensions
             return;
         }
 
-        writer.WriteArrayHeader(4);
+        writer.WriteRecordHeader(RequiredRetryFields);
         writer.WriteInt64((byte)retry.Backoff);
         writer.WriteInt64(retry.BaseMs);
         writer.WriteInt64(retry.MaxMs);
         writer.WriteInt64(retry.JitterPpm);
     }
 
-    /// <summary>Reads the header of an array that has exactly the given length.</summary>
-    public static bool TryReadArray(this scoped ref MessagePackReader reader, int fields) =>
-        reader.TryReadArrayHeader(out int count) && count == fields;
+    /// <summary>Starts a result body that consists of <paramref name="count"/> rows: <c>[ [ row, … ] ]</c>.</summary>
+    public static void WriteRowsStart(this in MessagePackWriter writer, int count)
+    {
+        writer.WriteRecordHeader(1);
+        writer.WriteArrayHeader(count);
+    }
 
     /// <summary>Returns false for a value that the enum does not define.</summary>
     public static bool TryReadEnum<T>(this scoped ref MessagePackReader reader, out T value)
@@ -138,30 +143,19 @@ internal static class MessagePackJobExtensions
         policy = null;
         if (reader.TryReadNil())
             return true;
-        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out BackoffKind backoff))
+        if (!reader.TryReadRecordHeader(RequiredRetryFields, out int rest) || !reader.TryReadEnum(out BackoffKind backoff))
             return false;
         if (!reader.TryReadDuration(out long baseMs) || !reader.TryReadDuration(out long maxMs))
             return false;
         if (!reader.TryReadInt32(out int jitterPpm) || jitterPpm is < 0 or > RetryPolicy.MaxJitterPpm)
             return false;
         policy = new RetryPolicy(backoff, baseMs, maxMs, jitterPpm);
-        return true;
+        return reader.TryEndRecord(rest);
     }
 
     public static bool TryReadRawOrNil(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> encoded)
     {
         encoded = default;
         return reader.TryReadNil() || reader.TryReadRaw(out encoded);
-    }
-
-    public static bool TrySkipMany(this scoped ref MessagePackReader reader, int count)
-    {
-        for (int i = 0; i < count; i++)
-        {
-            if (!reader.TrySkip())
-                return false;
-        }
-
-        return true;
     }
 }

@@ -12,7 +12,7 @@ public ref struct ScheduleSpec
 {
     public const long MinEveryMs = 1_000;
 
-    private const int FieldCount = 7;
+    private const int RequiredFields = 7;
 
     /// <summary>The cron expression, or empty if <see cref="EveryMs"/> is set.</summary>
     public ReadOnlySpan<byte> Cron;
@@ -33,7 +33,7 @@ public ref struct ScheduleSpec
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteStringOrNil(Cron);
         writer.WriteStringOrNil(TimeZone);
         writer.WriteInt64OrNil(EveryMs);
@@ -49,8 +49,9 @@ public ref struct ScheduleSpec
         var reader = new MessagePackReader(encoded);
         bool isValid =
             encoded.Length <= JobLimits.MaxScheduleBytes
-            && reader.TryReadArray(FieldCount)
+            && reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)
+            && reader.TryEndRecord(rest)
             && reader.IsAtEnd;
         spec = read;
         return isValid;

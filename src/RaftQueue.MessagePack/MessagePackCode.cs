@@ -36,4 +36,6 @@ internal static class MessagePackCode
     public const byte Map16 = 0xde;
     public const byte Map32 = 0xdf;
     public const byte NegativeFixInt = 0xe0;
+
+    public const int MaxFixArrayLength = 15;
 }

@@ -150,7 +150,10 @@ public ref partial struct MessagePackReader(ReadOnlySpan<byte> data)
     /// <summary>Reads a binary value as a slice of the input.</summary>
     public bool TryReadBinary(out ReadOnlySpan<byte> bytes) => TryTakeContent(MessagePackType.Binary, out bytes);
 
-    /// <summary>Reads the number of array elements, which never exceeds the number of remaining bytes.</summary>
+    /// <summary>
+    /// Reads the number of elements in a list, which never exceeds the number of remaining bytes. An array of fields is read with
+    /// <see cref="TryReadRecordHeader"/> instead.
+    /// </summary>
     public bool TryReadArrayHeader(out int count) => TryTakeHeader(MessagePackType.Array, out count);
 
     /// <summary>Reads the number of map pairs, which never exceeds half the number of remaining bytes.</summary>

@@ -78,11 +78,32 @@ public readonly ref struct MessagePackWriter(PooledBuffer output)
     public void WriteArrayHeader(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        if (count <= 15)
+        if (count <= MessagePackCode.MaxFixArrayLength)
             WriteByte((byte)(MessagePackCode.FixArray | count));
         else
             WriteLength(MessagePackCode.Array16, MessagePackCode.Array32, count);
     }
+
+    /// <summary>
+    /// Writes the header of a record, which must be followed by its required fields. The result appends the optional ones.
+    /// </summary>
+    public RecordWriter WriteRecordHeader(int requiredFields)
+    {
+        var record = new RecordWriter(output, output.Length, requiredFields);
+        WriteArrayHeader(requiredFields);
+        return record;
+    }
+
+    /// <summary>Starts a record that has only optional fields, and that is nil if all of them are absent.</summary>
+    public RecordWriter WriteRecordHeaderOrNil()
+    {
+        var record = new RecordWriter(output, output.Length, 0);
+        WriteNil();
+        return record;
+    }
+
+    /// <summary>Starts the optional fields of a record that needs no header, because it extends to the end of its blob.</summary>
+    public RecordWriter BeginTrailingFields() => new(output, RecordWriter.NoHeader, 0);
 
     /// <summary>Writes a map header, which must be followed by <paramref name="count"/> key-value pairs.</summary>
     public void WriteMapHeader(int count)

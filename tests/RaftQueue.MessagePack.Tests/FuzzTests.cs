@@ -70,6 +70,7 @@ public sealed class FuzzTests
                     | copy.TryReadNil()
                     | copy.TryReadString(out _)
                     | copy.TryReadBinary(out _)
+                    | copy.TryReadRecordHeader(2, out _)
                     | copy.TryReadArrayHeader(out _)
                     | copy.TryReadMapHeader(out _);
                 if (moved != (copy.Position > position))

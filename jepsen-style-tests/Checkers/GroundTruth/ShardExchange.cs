@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
-using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
@@ -24,10 +23,9 @@ public readonly record struct ShardExchange(CommandType Type, ShardId Sender, ul
             return new ShardExchange(type, shard, delivered.Sequence);
         }
 
-        var reader = new MessagePackReader(body);
-        if (!type.IsShardMessage() || !reader.TryReadArrayHeader(out _) || reader.TryReadNil())
+        if (!type.IsShardMessage() || !CommandEnvelope.TryRead(body, out CommandEnvelope envelope) || !envelope.HasKey)
             return null;
-        Require.Readable(reader.TryReadArrayHeader(out _) & reader.TryReadBinary(out ReadOnlySpan<byte> key));
+        ReadOnlySpan<byte> key = envelope.ScopedKey;
         return new ShardExchange(
             type,
             new ShardId(BinaryPrimitives.ReadUInt16LittleEndian(key[(sizeof(ulong) + sizeof(uint))..])),

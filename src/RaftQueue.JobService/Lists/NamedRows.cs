@@ -58,7 +58,7 @@ public static class NamedRows
             {
                 var reader = new MessagePackReader(read.Result.Span[start..]);
                 MessagePackReader inside = reader;
-                bool hasName = inside.TryReadArrayHeader(out _) & inside.TryReadString(out ReadOnlySpan<byte> name);
+                bool hasName = inside.TryReadRecordHeader(1, out _) & inside.TryReadString(out ReadOnlySpan<byte> name);
                 Invariant.That(hasName && reader.TrySkip(), "a row in a listing can be read");
                 rows.Add(new Row(Encoding.UTF8.GetString(name), read.Shard, read.Result.Slice(start, reader.Position)));
                 start += reader.Position;

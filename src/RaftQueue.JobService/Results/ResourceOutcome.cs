@@ -11,7 +11,7 @@ public readonly record struct ResourceOutcome(CommandOutcome Outcome) : ICommand
     public bool IsCreated()
     {
         MessagePackReader body = CommandOutcomes.BodyOf(Outcome);
-        return body.TryReadArrayHeader(out _) && body.TryReadBool(out bool created) && created;
+        return body.TryReadRecordHeader(2, out _) && body.TryReadBool(out bool created) && created;
     }
 
     /// <summary>
@@ -22,6 +22,6 @@ public readonly record struct ResourceOutcome(CommandOutcome Outcome) : ICommand
         // The body is either [ created, view ] or the view itself, whose first field is the resource's name.
         MessagePackReader body = CommandOutcomes.BodyOf(Outcome);
         MessagePackReader inside = body;
-        return inside.TryReadArrayHeader(out _) && inside.TryReadBool(out _) ? inside : body;
+        return inside.TryReadRecordHeader(2, out _) && inside.TryReadBool(out _) ? inside : body;
     }
 }

@@ -2,12 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>
-/// Changes all jobs that match a filter: <c>[ envelope, action, filter ]</c>, followed by the destination queue for a move.
-/// </summary>
+/// <summary>Changes all jobs that match a filter: <c>[ envelope, action, filter, to? ]</c>.</summary>
 public ref struct BulkCommand
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public CommandEnvelope Envelope;
     public BulkAction Action;
@@ -24,22 +22,22 @@ public ref struct BulkCommand
         ReadOnlySpan<byte> to = default
     )
     {
-        envelope.WriteStart(writer, to.IsEmpty ? FieldCount : FieldCount + 1);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64((byte)action);
         filter.Write(writer);
-        if (!to.IsEmpty)
+        if (record.BeginOptional(!to.IsEmpty))
             writer.WriteString(to);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out BulkCommand command)
     {
         command = default;
-        bool moves = CommandEnvelope.TryReadStart(body, FieldCount + 1, out MessagePackReader reader, out command.Envelope);
-        return (moves || CommandEnvelope.TryReadStart(body, FieldCount, out reader, out command.Envelope))
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadEnum(out command.Action)
             && reader.TryReadRaw(out ReadOnlySpan<byte> filter)
             && JobFilter.TryRead(filter, out command.Filter)
-            && (command.Action == BulkAction.MoveBack || moves == (command.Action == BulkAction.Move))
-            && (!moves || reader.TryReadQueueName(out command.To));
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadQueueName(out command.To))
+            && (command.Action == BulkAction.MoveBack || command.To.IsEmpty == (command.Action != BulkAction.Move))
+            && reader.TryEndRecord(rest);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct CancelOrRetryCommand
 {
-    private const int FieldCount = 4;
+    private const int RequiredFields = 4;
 
     public CommandEnvelope Envelope;
     public long Slot;
@@ -19,7 +19,7 @@ public ref struct CancelOrRetryCommand
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, in JobId id, long? ifVersion)
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64(id.Slot);
         writer.WriteUInt64(id.Sequence);
         writer.WriteInt64OrNil(ifVersion);
@@ -28,9 +28,10 @@ public ref struct CancelOrRetryCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out CancelOrRetryCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadInt64(out command.Slot)
             && reader.TryReadUInt64(out command.Sequence)
-            && reader.TryReadInt64OrNil(out command.IfVersion);
+            && reader.TryReadInt64OrNil(out command.IfVersion)
+            && reader.TryEndRecord(rest);
     }
 }

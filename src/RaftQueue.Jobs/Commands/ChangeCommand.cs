@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct ChangeCommand
 {
-    private const int FieldCount = 6;
+    private const int RequiredFields = 6;
 
     public CommandEnvelope Envelope;
     public long Slot;
@@ -30,7 +30,7 @@ public ref struct ChangeCommand
         ChangedFields fields
     )
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64(id.Slot);
         writer.WriteUInt64(id.Sequence);
         writer.WriteInt64OrNil(ifVersion);
@@ -41,7 +41,7 @@ public ref struct ChangeCommand
     {
         command = default;
         if (
-            !CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+            !CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             || !reader.TryReadInt64(out command.Slot)
             || !reader.TryReadUInt64(out command.Sequence)
             || !reader.TryReadInt64OrNil(out command.IfVersion)
@@ -50,6 +50,6 @@ public ref struct ChangeCommand
         )
             return false;
         command.Fields = (ChangedFields)fields;
-        return JobSpec.TryRead(ref reader, out command.Job);
+        return JobSpec.TryRead(ref reader, out command.Job) && reader.TryEndRecord(rest);
     }
 }

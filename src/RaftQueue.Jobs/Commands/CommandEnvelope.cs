@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The first value in the body of every client command: nil, or the idempotency key as two 16-byte hashes, one of the caller,
-/// path and key, and one of the request body.
+/// The first field of every client command: <c>[ key?, body?, previous? ]</c>, or nil if all are absent. The idempotency key
+/// consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
 {
@@ -22,37 +22,35 @@ public ref struct CommandEnvelope
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
-    /// <summary>Starts a command body with the given number of fields, and writes this envelope as its first field.</summary>
-    internal readonly void WriteStart(in MessagePackWriter writer, int fields)
+    /// <summary>Starts a command body, and writes this envelope as the first of its required fields.</summary>
+    internal readonly RecordWriter WriteStart(in MessagePackWriter writer, int requiredFields)
     {
-        writer.WriteArrayHeader(fields);
-        if (!HasKey)
-        {
-            writer.WriteNil();
-            return;
-        }
-
-        writer.WriteArrayHeader(PreviousMessage is null ? 2 : 3);
-        writer.WriteBinary(ScopedKey);
-        writer.WriteBinary(BodyHash);
-        if (PreviousMessage is { } previous)
-            writer.WriteUInt64(previous);
+        RecordWriter command = writer.WriteRecordHeader(requiredFields);
+        RecordWriter record = writer.WriteRecordHeaderOrNil();
+        if (record.BeginOptional(HasKey))
+            writer.WriteBinary(ScopedKey);
+        if (record.BeginOptional(HasKey))
+            writer.WriteBinary(BodyHash);
+        if (record.BeginOptional(HasKey && PreviousMessage is not null))
+            writer.WriteUInt64(PreviousMessage.GetValueOrDefault());
+        return command;
     }
 
     /// <summary>
-    /// Reads the array header and the envelope of a command body, leaving <paramref name="reader"/> at the next field. Returns
-    /// false if the body does not have the given number of fields.
+    /// Reads the record header and the envelope of a command body, leaving <paramref name="reader"/> at the next field. See
+    /// <see cref="MessagePackReader.TryReadRecordHeader"/>.
     /// </summary>
-    internal static bool TryReadStart(
+    internal static bool TryBegin(
         ReadOnlySpan<byte> body,
-        int fields,
+        int requiredFields,
         out MessagePackReader reader,
+        out int rest,
         out CommandEnvelope envelope
     )
     {
         reader = new MessagePackReader(body);
         envelope = default;
-        return reader.TryReadArray(fields) && TryRead(ref reader, out envelope);
+        return reader.TryReadRecordHeader(requiredFields, out rest) && TryRead(ref reader, out envelope);
     }
 
     /// <summary>
@@ -63,7 +61,7 @@ public ref struct CommandEnvelope
     {
         var reader = new MessagePackReader(body);
         envelope = default;
-        return reader.TryReadArrayHeader(out _) && TryRead(ref reader, out envelope);
+        return reader.TryReadRecordHeader(1, out _) && TryRead(ref reader, out envelope);
     }
 
     private static bool TryRead(scoped ref MessagePackReader reader, out CommandEnvelope envelope)
@@ -71,17 +69,15 @@ public ref struct CommandEnvelope
         envelope = default;
         if (reader.TryReadNil())
             return true;
-        bool hasHashes =
-            reader.TryReadArrayHeader(out int fields)
-            && reader.TryReadBinary(out envelope.ScopedKey)
-            && envelope.ScopedKey.Length == HashBytes
-            && reader.TryReadBinary(out envelope.BodyHash)
-            && envelope.BodyHash.Length == HashBytes;
-        if (!hasHashes || fields == 2)
-            return hasHashes;
-        if (fields != 3 || !reader.TryReadUInt64(out ulong previous))
-            return false;
-        envelope.PreviousMessage = previous;
-        return true;
+        return reader.TryReadRecordHeader(0, out int rest)
+            && (reader.TryReadAbsent(ref rest) || TryReadHash(ref reader, out envelope.ScopedKey))
+            && (reader.TryReadAbsent(ref rest) || TryReadHash(ref reader, out envelope.BodyHash))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out envelope.PreviousMessage))
+            && envelope.BodyHash.Length == envelope.ScopedKey.Length
+            && (envelope.HasKey || envelope.PreviousMessage is null)
+            && reader.TryEndRecord(rest);
     }
+
+    internal static bool TryReadHash(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> hash) =>
+        reader.TryReadBinary(out hash) && hash.Length == HashBytes;
 }

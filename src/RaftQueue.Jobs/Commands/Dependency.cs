@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>A reference to a job that another job depends on, as an item of a <see cref="DependencyList"/>.</summary>
+/// <summary>
+/// A reference to a job that another job depends on: <c>[ earlierJob?, sequence?, slot?, shard?, number? ]</c>. It has either
+/// <c>earlierJob</c> or a sequence and a slot.
+/// </summary>
 public readonly record struct Dependency
 {
     /// <summary>
@@ -26,23 +29,48 @@ public readonly record struct Dependency
 
     public void Write(in MessagePackWriter writer)
     {
-        if (Slot == 0)
-        {
-            writer.WriteArrayHeader(1);
+        bool hasId = Slot != 0;
+        RecordWriter record = writer.WriteRecordHeader(0);
+        if (record.BeginOptional(!hasId))
             writer.WriteInt64(EarlierJob);
-            return;
+        if (record.BeginOptional(hasId))
+            writer.WriteUInt64(Sequence);
+        if (record.BeginOptional(hasId))
+            writer.WriteInt64(Slot);
+        if (record.BeginOptional(hasId && Shard >= 0))
+            writer.WriteInt64(Shard);
+        if (record.BeginOptional(hasId && Number != 0))
+            writer.WriteUInt64(Number);
+    }
+
+    internal static bool TryRead(scoped ref MessagePackReader reader, out Dependency dependency)
+    {
+        ulong? earlierJob = null;
+        ulong? sequence = null;
+        long slot = 0;
+        int shard = -1;
+        ulong number = 0;
+        bool isRead =
+            reader.TryReadRecordHeader(0, out int rest)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out earlierJob))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out sequence))
+            && (reader.TryReadAbsent(ref rest) || (reader.TryReadInt64(out slot) && slot is > 0 and <= JobId.MaxSlot))
+            && (reader.TryReadAbsent(ref rest) || (reader.TryReadInt32(out shard) && shard is >= 0 and <= ushort.MaxValue))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out number))
+            && reader.TryEndRecord(rest);
+        if (earlierJob is { } index)
+        {
+            dependency = new Dependency { EarlierJob = (int)Math.Min(index, int.MaxValue) };
+            return isRead && sequence is null && slot == 0 && shard < 0 && number == 0;
         }
 
-        writer.WriteArrayHeader(
-            Number != 0 ? 4
-            : Shard >= 0 ? 3
-            : 2
-        );
-        writer.WriteUInt64(Sequence);
-        writer.WriteInt64(Slot);
-        if (Shard >= 0)
-            writer.WriteInt64(Shard);
-        if (Number != 0)
-            writer.WriteUInt64(Number);
+        dependency = new Dependency
+        {
+            Sequence = sequence.GetValueOrDefault(),
+            Slot = slot,
+            Shard = shard,
+            Number = number,
+        };
+        return isRead && sequence is not null && slot != 0;
     }
 }

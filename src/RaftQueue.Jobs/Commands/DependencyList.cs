@@ -4,12 +4,12 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The jobs that must succeed before a job starts: <c>[ runsAfterFailure, dependency, … ]</c>. A dependency is <c>[ index ]</c>
-/// for an earlier job in the same command, <c>[ sequence, slot, shard ]</c>, <c>[ sequence, slot ]</c> for a job in the shard
-/// that applies the command, or <c>[ sequence, slot, shard, number ]</c> in an <see cref="AwaitCommand"/>.
+/// The jobs that must succeed before a job starts: <c>[ runsAfterFailure, [ dependency, … ] ]</c>. See <see cref="Dependency"/>.
 /// </summary>
 public ref struct DependencyList
 {
+    private const int RequiredFields = 2;
+
     private MessagePackReader _reader;
     private int _remaining;
 
@@ -19,10 +19,13 @@ public ref struct DependencyList
         if (encoded.IsEmpty)
             return;
         _reader = new MessagePackReader(encoded);
-        bool isRead = _reader.TryReadArrayHeader(out int count) & _reader.TryReadBool(out bool runsAfterFailure);
+        bool isRead =
+            _reader.TryReadRecordHeader(RequiredFields, out _)
+            & _reader.TryReadBool(out bool runsAfterFailure)
+            & _reader.TryReadArrayHeader(out int count);
         Invariant.That(isRead, "the dependency list was already validated");
         RunsAfterFailure = runsAfterFailure;
-        Count = _remaining = count - 1;
+        Count = _remaining = count;
     }
 
     /// <summary>
@@ -38,7 +41,7 @@ public ref struct DependencyList
     {
         if (_remaining-- <= 0)
             return false;
-        Invariant.That(TryReadOne(ref _reader, out Dependency dependency), "the dependency list was already validated");
+        Invariant.That(Dependency.TryRead(ref _reader, out Dependency dependency), "the dependency list was already validated");
         Current = dependency;
         return true;
     }
@@ -46,8 +49,9 @@ public ref struct DependencyList
     /// <summary>Writes the start of a list. The caller must then write <paramref name="count"/> dependencies.</summary>
     public static void WriteStart(in MessagePackWriter writer, int count, bool runsAfterFailure)
     {
-        writer.WriteArrayHeader(count + 1);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteBool(runsAfterFailure);
+        writer.WriteArrayHeader(count);
     }
 
     /// <summary>Validates a list, or nil, and returns its raw encoding. Returns false if it is malformed or too long.</summary>
@@ -59,43 +63,18 @@ public ref struct DependencyList
         if (encoded.IsEmpty)
             return true;
         if (
-            !inside.TryReadArrayHeader(out int count)
-            || count is < 2 or > JobLimits.MaxDependencies + 1
+            !inside.TryReadRecordHeader(RequiredFields, out int rest)
             || !inside.TryReadBool(out _)
+            || !inside.TryReadArrayHeader(out int count)
+            || count is < 1 or > JobLimits.MaxDependencies
         )
             return false;
-        for (int i = 1; i < count; i++)
+        for (int i = 0; i < count; i++)
         {
-            if (!TryReadOne(ref inside, out _))
+            if (!Dependency.TryRead(ref inside, out _))
                 return false;
         }
 
-        return true;
-    }
-
-    internal static bool TryReadOne(scoped ref MessagePackReader reader, out Dependency dependency)
-    {
-        ulong first = 0;
-        long slot = 0;
-        int shard = -1;
-        ulong number = 0;
-        bool isRead =
-            reader.TryReadArrayHeader(out int count)
-            && count is >= 1 and <= 4
-            && reader.TryReadUInt64(out first)
-            && (count < 2 || (reader.TryReadInt64(out slot) && slot is > 0 and <= JobId.MaxSlot))
-            && (count < 3 || (reader.TryReadInt32(out shard) && shard is >= 0 and <= ushort.MaxValue))
-            && (count < 4 || reader.TryReadUInt64(out number));
-        dependency =
-            !isRead ? default
-            : count == 1 ? new Dependency { EarlierJob = (int)Math.Min(first, int.MaxValue) }
-            : new Dependency
-            {
-                Sequence = first,
-                Slot = slot,
-                Shard = shard,
-                Number = number,
-            };
-        return isRead;
+        return inside.TryEndRecord(rest);
     }
 }

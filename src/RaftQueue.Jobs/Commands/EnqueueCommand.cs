@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct EnqueueCommand
 {
-    private const int FieldCount = 4;
+    private const int RequiredFields = 4;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -33,7 +33,7 @@ public ref struct EnqueueCommand
         int jobCount
     )
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(queue);
         writer.WriteBool(single);
         writer.WriteArrayHeader(jobCount);
@@ -43,7 +43,7 @@ public ref struct EnqueueCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out EnqueueCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope))
             return false;
         if (!reader.TryReadQueueName(out command.Queue))
             return false;
@@ -62,6 +62,6 @@ public ref struct EnqueueCommand
         }
 
         command.HasDependencies = dependencies > 0;
-        return dependencies <= JobLimits.MaxDependencies;
+        return dependencies <= JobLimits.MaxDependencies && reader.TryEndRecord(rest);
     }
 }

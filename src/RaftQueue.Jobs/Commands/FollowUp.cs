@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>A job that is enqueued atomically when another job ends: <c>[ queue, job ]</c>. See <see cref="JobSpec"/>.</summary>
 public ref struct FollowUp
 {
-    private const int FieldCount = 2;
+    private const int RequiredFields = 2;
 
     public ReadOnlySpan<byte> Queue;
     public JobSpec Job;
@@ -15,15 +15,16 @@ public ref struct FollowUp
     /// </summary>
     public static void WriteStart(in MessagePackWriter writer, ReadOnlySpan<byte> queue)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteString(queue);
     }
 
     private static bool TryRead(scoped ref MessagePackReader reader, scoped ref FollowUp followUp) =>
-        reader.TryReadArray(FieldCount)
+        reader.TryReadRecordHeader(RequiredFields, out int rest)
         && reader.TryReadQueueName(out followUp.Queue)
         && JobSpec.TryRead(ref reader, out followUp.Job)
-        && !ReferencesEarlierJob(followUp.Job.DependsOn);
+        && !ReferencesEarlierJob(followUp.Job.DependsOn)
+        && reader.TryEndRecord(rest);
 
     /// <summary>
     /// Returns whether any dependency refers to an earlier job by its index. That is only valid between the jobs of one enqueue

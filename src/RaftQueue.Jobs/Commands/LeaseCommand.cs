@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct LeaseCommand
 {
-    private const int FieldCount = 7;
+    private const int RequiredFields = 7;
 
     public CommandEnvelope Envelope;
     public int QueueCount;
@@ -30,7 +30,7 @@ public ref struct LeaseCommand
     /// </summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int queueCount)
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteArrayHeader(queueCount);
     }
 
@@ -53,7 +53,7 @@ public ref struct LeaseCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out LeaseCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope))
             return false;
         if (!reader.TryReadArrayHeader(out command.QueueCount))
             return false;
@@ -72,6 +72,7 @@ public ref struct LeaseCommand
             && command.LeaseMs is not 0
             && reader.TryReadStringOrNil(JobLimits.MaxWorkerBytes, out command.Worker)
             && reader.TryReadDuration(out command.PullAheadMs)
-            && reader.TryReadInt64(out command.MaxBytes);
+            && reader.TryReadInt64(out command.MaxBytes)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ]</c>. See <see cref="Jobs.Limit"/>.</summary>
 public ref struct PutLimitCommand
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
@@ -15,7 +15,7 @@ public ref struct PutLimitCommand
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name, Limit? limit)
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
         if (limit is null)
             writer.WriteNil();
@@ -26,14 +26,14 @@ public ref struct PutLimitCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out PutLimitCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope))
             return false;
         if (!reader.TryReadString(out command.Name) || !LimitName.IsValidSettingName(command.Name))
             return false;
         if (reader.TryReadNil())
-            return true;
+            return reader.TryEndRecord(rest);
         bool isRead = Jobs.Limit.TryRead(ref reader, out Limit limit);
         command.Limit = limit;
-        return isRead;
+        return isRead && reader.TryEndRecord(rest);
     }
 }

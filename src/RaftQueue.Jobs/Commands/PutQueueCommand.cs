@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct PutQueueCommand
 {
-    private const int FieldCount = 4;
+    private const int RequiredFields = 4;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -26,7 +26,7 @@ public ref struct PutQueueCommand
         ReadOnlySpan<byte> settings
     )
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(queue);
         writer.WriteBool(replaceAll);
         writer.WriteRaw(settings);
@@ -35,11 +35,12 @@ public ref struct PutQueueCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out PutQueueCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadQueueName(out command.Queue)
             && reader.TryReadBool(out command.ReplaceAll)
             && reader.NextType == MessagePackType.Map
             && reader.TryReadRaw(out command.Settings)
-            && command.Settings.Length <= JobLimits.MaxSettingsBytes;
+            && command.Settings.Length <= JobLimits.MaxSettingsBytes
+            && reader.TryEndRecord(rest);
     }
 }

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>Creates or replaces a schedule: <c>[ envelope, name, schedule ]</c>. See <see cref="ScheduleSpec"/>.</summary>
 public ref struct PutScheduleCommand
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
@@ -19,7 +19,7 @@ public ref struct PutScheduleCommand
         scoped in ScheduleSpec spec
     )
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
         spec.Write(writer);
     }
@@ -27,9 +27,10 @@ public ref struct PutScheduleCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out PutScheduleCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadQueueName(out command.Name)
             && reader.TryReadRaw(out command.EncodedSpec)
-            && ScheduleSpec.TryRead(command.EncodedSpec, out command.Spec);
+            && ScheduleSpec.TryRead(command.EncodedSpec, out command.Spec)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -5,21 +5,22 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>Deletes, pauses, resumes or runs a recurring schedule: <c>[ envelope, name ]</c>.</summary>
 public ref struct ScheduleCommand
 {
-    private const int FieldCount = 2;
+    private const int RequiredFields = 2;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
 
     public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, ReadOnlySpan<byte> name)
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteString(name);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ScheduleCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
-            && reader.TryReadQueueName(out command.Name);
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
+            && reader.TryReadQueueName(out command.Name)
+            && reader.TryEndRecord(rest);
     }
 }

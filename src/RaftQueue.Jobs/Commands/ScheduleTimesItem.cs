@@ -3,14 +3,13 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. The command is an
-/// array of these items, without an idempotency key. An item applies only if <see cref="Number"/> is the current version of the
-/// schedule's timing and the stored run times end exactly at <see cref="AfterMs"/>, so a duplicate or outdated item has no
-/// effect.
+/// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. An item applies only if
+/// <see cref="Number"/> is the current version of the schedule's timing and the stored run times end exactly at
+/// <see cref="AfterMs"/>, so a duplicate or outdated item has no effect.
 /// </summary>
 public ref struct ScheduleTimesItem
 {
-    private const int FieldCount = 4;
+    private const int RequiredFields = 4;
 
     public ReadOnlySpan<byte> Name;
     public ulong Number;
@@ -31,7 +30,7 @@ public ref struct ScheduleTimesItem
         ReadOnlySpan<long> times
     )
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteString(name);
         writer.WriteUInt64(number);
         writer.WriteInt64(afterMs);
@@ -43,7 +42,7 @@ public ref struct ScheduleTimesItem
     public static bool TryRead(scoped ref MessagePackReader reader, out ScheduleTimesItem item)
     {
         item = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadQueueName(out item.Name))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadQueueName(out item.Name))
             return false;
         if (!reader.TryReadUInt64(out item.Number) || !reader.TryReadInt64(out item.AfterMs))
             return false;
@@ -58,6 +57,6 @@ public ref struct ScheduleTimesItem
             before = time;
         }
 
-        return true;
+        return reader.TryEndRecord(rest);
     }
 }

@@ -9,12 +9,19 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public static class SettingsCommand
 {
+    // Any further settings are optional, and 0 if absent.
+    private const int RequiredFields = 15;
+
     public static void Write(in MessagePackWriter writer, ReplicatedSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        writer.WriteArrayHeader(ReplicatedSettings.Count);
-        foreach (long value in settings.ToArray())
-            writer.WriteInt64(value);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
+        long[] values = settings.ToArray();
+        for (int i = 0; i < values.Length; i++)
+        {
+            if (i < RequiredFields || record.BeginOptional(values[i] != 0))
+                writer.WriteInt64(values[i]);
+        }
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ReplicatedSettings settings)
@@ -22,12 +29,13 @@ public static class SettingsCommand
         settings = new ReplicatedSettings();
         Span<long> values = stackalloc long[ReplicatedSettings.Count];
         var reader = new MessagePackReader(body);
-        // Entries from earlier versions do not include the number of shards.
-        if (!reader.TryReadArrayHeader(out int count) || count is not (ReplicatedSettings.Count or ReplicatedSettings.Count - 1))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest))
             return false;
-        foreach (ref long value in values[..count])
+        for (int i = 0; i < values.Length; i++)
         {
-            if (!reader.TryReadDuration(out value))
+            if (i >= RequiredFields && reader.TryReadAbsent(ref rest))
+                values[i] = 0;
+            else if (!reader.TryReadDuration(out values[i]))
                 return false;
         }
 
@@ -37,6 +45,7 @@ public static class SettingsCommand
             && settings.DefaultLeaseMs >= 1
             && settings.OperationJobsPerEntry is >= 1 and <= JobLimits.TimersPerEntry
             && settings.PagesPerDistrict >= 1
-            && settings.Shards <= ushort.MaxValue;
+            && settings.Shards <= ushort.MaxValue
+            && reader.TryEndRecord(rest);
     }
 }

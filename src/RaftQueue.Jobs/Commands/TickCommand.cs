@@ -19,16 +19,18 @@ public static class TickCommand
 
     public static void Write(in MessagePackWriter writer, int percent)
     {
-        writer.WriteArrayHeader(1);
-        writer.WriteInt64(percent);
+        RecordWriter record = writer.WriteRecordHeader(0);
+        if (record.BeginOptional(percent != StandardPercent))
+            writer.WriteInt64(percent);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out int percent)
     {
         percent = StandardPercent;
         var reader = new MessagePackReader(body);
-        return reader.TryReadArrayHeader(out int count)
-            && (count == 0 || reader.TryReadInt32(out percent))
-            && percent is >= MinPercent and <= MaxPercent;
+        return reader.TryReadRecordHeader(0, out int rest)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out percent))
+            && percent is >= MinPercent and <= MaxPercent
+            && reader.TryEndRecord(rest);
     }
 }

@@ -117,7 +117,8 @@ public static class JobContent
     }
 
     /// <summary>
-    /// Returns false if a field is unknown, duplicated, of the wrong type or too long. Nil is read as empty content.
+    /// Returns false if a field is duplicated, of the wrong type or too long. Unknown fields are skipped, and nil is read as
+    /// empty content.
     /// </summary>
     internal static bool TryReadContentOrNil(this scoped ref MessagePackReader reader, out ReadOnlySpan<byte> content)
     {
@@ -130,12 +131,16 @@ public static class JobContent
         int seen = 0;
         for (; count > 0; count--)
         {
-            if (
-                !fields.TryReadInt32(out int number)
-                || number < 0
-                || number >= ContentField.All.Count
-                || (seen & (1 << number)) != 0
-            )
+            if (!fields.TryReadInt32(out int number) || number < 0)
+                return false;
+            if (number >= ContentField.All.Count)
+            {
+                if (!fields.TrySkip())
+                    return false;
+                continue;
+            }
+
+            if ((seen & (1 << number)) != 0)
                 return false;
             seen |= 1 << number;
             if (!fields.TryReadContentValue(ContentField.All[number], out _))
@@ -169,7 +174,7 @@ public static class JobContent
         return true;
     }
 
-    /// <summary>Enumerates the fields of content that was already validated.</summary>
+    /// <summary>Enumerates the known fields of content that was already validated.</summary>
     public ref struct Reader
     {
         private MessagePackReader _reader;
@@ -188,13 +193,18 @@ public static class JobContent
 
         public bool MoveNext()
         {
-            if (_remaining-- <= 0)
-                return false;
-            bool isRead = _reader.TryReadInt32(out int number) & _reader.TryReadRaw(out ReadOnlySpan<byte> value);
-            Invariant.That(isRead, "validated content can be read");
-            Field = ContentField.All[number];
-            Value = value;
-            return true;
+            while (_remaining-- > 0)
+            {
+                bool isRead = _reader.TryReadInt32(out int number) & _reader.TryReadRaw(out ReadOnlySpan<byte> value);
+                Invariant.That(isRead, "validated content can be read");
+                if (number >= ContentField.All.Count)
+                    continue;
+                Field = ContentField.All[number];
+                Value = value;
+                return true;
+            }
+
+            return false;
         }
     }
 }

@@ -109,6 +109,7 @@ internal sealed class BulkOperations(
     {
         using var arguments = new PooledBuffer();
         var writer = new MessagePackWriter(arguments);
+        writer.WriteRecordHeader(RunningOperation.RequiredArguments);
         writer.WriteStringOrNil(target);
         filter.Write(writer);
         var record = new OperationRecord
@@ -131,7 +132,7 @@ internal sealed class BulkOperations(
         if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
-            writer.WriteArrayHeader(OperationRow.FieldCount);
+            writer.WriteRecordHeader(OperationRow.RequiredFields);
             writer.WriteUInt64(id.Number);
             writer.WriteInt64(id.Slot);
         }

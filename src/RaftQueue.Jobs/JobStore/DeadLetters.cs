@@ -40,7 +40,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
 
         using var written = new PooledBuffer();
         var writer = new MessagePackWriter(written);
-        default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.FieldCount);
+        default(CommandEnvelope).WriteStart(writer, DeadLetterCommand.RequiredFields);
         WriteContent(writer, name, slot, job);
         Invariant.That(
             DeadLetterCommand.TryRead(written.WrittenSpan, out DeadLetterCommand letter),

@@ -55,7 +55,7 @@ internal sealed class Enqueues(
         _queues.MarkDirty(queue);
         var writer = new MessagePackWriter(_entry.Reply);
         if (_entry.NeedsResult && !command.Single)
-            writer.WriteArrayHeader(command.Count);
+            writer.WriteRowsStart(command.Count);
         if (command.HasDependencies)
             FindReferenced(command);
         MessagePackReader jobs = command.Jobs;
@@ -110,11 +110,11 @@ internal sealed class Enqueues(
         JobRecord job = _jobs.Load(LastSlot);
         if (single)
         {
-            writer.WriteArrayHeader(SingleEnqueueView.FieldCount);
+            writer.WriteRecordHeader(SingleEnqueueView.RequiredFields);
         }
         else
         {
-            writer.WriteArrayHeader(EnqueueRow.FieldCount);
+            writer.WriteRecordHeader(EnqueueRow.RequiredFields);
             writer.WriteUInt64(job.Sequence);
             writer.WriteInt64(LastSlot);
             writer.WriteInt64((byte)job.State);
@@ -160,7 +160,7 @@ internal sealed class Enqueues(
                 if (rejections == 0)
                     return false;
                 if (_entry.NeedsResult)
-                    writer.WriteArrayHeader(rejections);
+                    writer.WriteRowsStart(rejections);
             }
 
             MessagePackReader jobs = command.Jobs;
@@ -208,10 +208,10 @@ internal sealed class Enqueues(
         if (!_entry.NeedsResult)
             return true;
         var writer = new MessagePackWriter(_entry.Reply);
-        writer.WriteArrayHeader(rows.Count);
+        writer.WriteRowsStart(rows.Count);
         foreach ((int index, Dependency missing) in rows)
         {
-            writer.WriteArrayHeader(RejectionRow.FieldCount);
+            writer.WriteRecordHeader(RejectionRow.RequiredFields);
             writer.WriteInt64(index);
             writer.WriteInt64((byte)ResultCode.JobNotFound);
             writer.WriteUInt64(missing.Sequence);
@@ -263,7 +263,7 @@ internal sealed class Enqueues(
 
     private void WriteRejection(in MessagePackWriter writer, int index, long holder)
     {
-        writer.WriteArrayHeader(RejectionRow.FieldCount);
+        writer.WriteRecordHeader(RejectionRow.RequiredFields);
         writer.WriteInt64(index);
         writer.WriteInt64((byte)ResultCode.UniqueConflict);
         if (holder == 0)

@@ -135,6 +135,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             using var body = new PooledBuffer();
             var writer = new MessagePackWriter(body);
+            writer.WriteRecordHeader(FollowUpsCommand.RequiredContentFields);
+            int listOffset = body.Length;
             writer.WriteArrayHeader(ushort.MaxValue);
             int count = 0;
             for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
@@ -149,7 +151,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 count++;
             }
 
-            MessagePackPatching.SetCount(body, 0, count);
+            MessagePackPatching.SetCount(body, listOffset, count);
             _state.Send(new ShardId(shard), CommandType.FollowUps, body.WrittenSpan);
         }
     }

@@ -365,7 +365,7 @@ public sealed partial class JobStore
         int offset = _entry.Output.Buffer.Length;
         byte[]? ownArray = null;
         var writer = new MessagePackWriter(_entry.Output.Buffer);
-        writer.WriteArrayHeader(4);
+        writer.WriteRecordHeader(Views.CommandResultReader.RequiredFields);
         writer.WriteInt64((byte)code);
         writer.WriteBool(_replayOf is not null);
         writer.WriteInt64((_replayOf ?? _entry.Index).Value);

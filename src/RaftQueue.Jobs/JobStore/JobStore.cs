@@ -292,7 +292,7 @@ public sealed partial class JobStore : IDisposable
         _pages.BeginStep();
         if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation))
             return false;
-        writer.WriteArrayHeader(Views.OperationView.FieldCount);
+        writer.WriteArrayHeader(Views.OperationView.RequiredFields);
         writer.WriteBool(operation.Phase == OperationPhase.Done && !_timers.HasMessage(operation.LastMessage));
         writer.WriteInt64(operation.Matched);
         writer.WriteInt64(operation.Changed);

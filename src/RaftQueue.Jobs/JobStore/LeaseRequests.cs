@@ -230,7 +230,7 @@ internal sealed class LeaseRequests(
     public void WriteGrants()
     {
         var writer = new MessagePackWriter(_entry.Reply);
-        writer.WriteArrayHeader(Granted.Count);
+        writer.WriteRowsStart(Granted.Count);
         bool isReserved = false;
         for (int i = 0; i < Granted.Count; i++)
         {
@@ -242,7 +242,7 @@ internal sealed class LeaseRequests(
                 isReserved = true;
             }
 
-            writer.WriteArrayHeader(GrantView.FieldCount);
+            writer.WriteRecordHeader(GrantView.RequiredFields);
             views.WriteJob(writer, grant.Slot, job, JobParts.All);
             writer.WriteUInt64(job.Fence);
             writer.WriteInt64(job.Time);

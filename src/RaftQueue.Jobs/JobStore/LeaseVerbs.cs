@@ -54,9 +54,11 @@ internal sealed class LeaseVerbs(
                 return ResultCode.InvalidCommand;
         }
 
+        if (!items.TryEndRecord(command.Rest))
+            return ResultCode.InvalidCommand;
         var writer = new MessagePackWriter(_entry.Reply);
         if (_entry.NeedsResult)
-            writer.WriteArrayHeader(command.Count);
+            writer.WriteRowsStart(command.Count);
         items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
@@ -120,7 +122,7 @@ internal sealed class LeaseVerbs(
 
         if (!_entry.NeedsResult)
             return;
-        writer.WriteArrayHeader(ExtendRow.FieldCount);
+        writer.WriteRecordHeader(ExtendRow.RequiredFields);
         writer.WriteInt64((byte)(live ? TokenStatus.Ok : TokenStatus.LeaseLost));
         writer.WriteInt64(live ? job.Time : 0);
         writer.WriteInt64(live ? job.Time - _entry.Now : 0);
@@ -232,8 +234,9 @@ internal sealed class LeaseVerbs(
             followUps.HoldDependencies(next);
         if (!_entry.NeedsResult)
             return live;
-        writer.WriteArrayHeader(live && !next.IsEmpty ? TokenRow.FieldCount + 1 : TokenRow.FieldCount);
+        RecordWriter row = writer.WriteRecordHeader(TokenRow.RequiredFields);
         writer.WriteInt64((byte)(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost));
+        row.BeginOptional(live && !next.IsEmpty); // FollowUps.Enqueue writes the ids.
         return live;
     }
 
@@ -251,9 +254,12 @@ internal sealed class LeaseVerbs(
         _entry.MixOutcome((ulong)code << 8);
         if (!_entry.NeedsResult)
             return true;
-        writer.WriteArrayHeader(TokenRow.FieldCount + 2);
+        RecordWriter row = writer.WriteRecordHeader(TokenRow.RequiredFields);
         writer.WriteInt64((byte)TokenStatus.Refused);
+        row.BeginOptional(isPresent: false); // No follow-up job has an id.
+        row.BeginOptional(isPresent: true);
         writer.WriteInt64((byte)code);
+        row.BeginOptional(isPresent: true);
         writer.WriteInt64(rejectedIndex);
         return true;
     }

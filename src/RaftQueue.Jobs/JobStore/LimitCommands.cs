@@ -33,7 +33,7 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         if (!_entry.NeedsResult || command.Limit is null)
             return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
-        writer.WriteArrayHeader(2);
+        writer.WriteRecordHeader(2);
         writer.WriteBool(isNew);
         TryWrite(command.Name, writer);
         return ResultCode.Ok;

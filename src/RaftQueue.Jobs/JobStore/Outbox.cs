@@ -15,6 +15,9 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters letters, MovedJobs moved) : JobStorePart(state)
 {
+    // Every message starts with its envelope and the stored content, which is one record.
+    private const int RequiredFields = 2;
+
     /// <summary>Whether there are messages to send. Nothing is sent until the number of shards is known.</summary>
     public bool HasMessages => _timers.MessageCount > 0 && _state.Settings.Shards > 0;
 
@@ -95,25 +98,15 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
         CommandEnvelope envelope = Receipts.KeyOf(number, _state.Shard);
         envelope.PreviousMessage = lastMessages[to.Value];
         lastMessages[to.Value] = number;
-        envelope.WriteStart(writer, FieldCountOf(type));
+        RecordWriter command = envelope.WriteStart(writer, RequiredFields);
         writer.WriteRaw(content);
         if (type == CommandType.MovedJob)
         {
-            if (lastMoves[to.Value] == 0)
-                writer.WriteNil();
-            else
+            if (command.BeginOptional(lastMoves[to.Value] != 0))
                 writer.WriteBinary(Receipts.KeyOf(lastMoves[to.Value], _state.Shard).ScopedKey);
             lastMoves[to.Value] = number;
         }
 
         return new ShardMessage(new JobId(number, _state.Shard, slot), to, type, body.WrittenSpan.ToArray());
     }
-
-    private static int FieldCountOf(CommandType type) =>
-        type switch
-        {
-            CommandType.MovedJob => MovedJobCommand.FieldCount,
-            CommandType.DeadLetter => DeadLetterCommand.FieldCount,
-            _ => 2,
-        };
 }

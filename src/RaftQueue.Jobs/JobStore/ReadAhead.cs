@@ -67,10 +67,10 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
             MessagePackReader items = command.Items;
             for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
             {
-                if (!items.TryReadArrayHeader(out int fields) || fields < 1 || !items.TryReadInt64(out long slot))
+                if (!items.TryReadRecordHeader(1, out int rest) || !items.TryReadInt64(out long slot))
                     break;
                 AddRecord(slot, mayBlock);
-                if (!items.TrySkipMany(fields - 1))
+                if (!items.TryEndRecord(rest))
                     break;
             }
         }

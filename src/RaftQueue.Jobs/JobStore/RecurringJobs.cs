@@ -82,7 +82,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
-            writer.WriteArrayHeader(2);
+            writer.WriteRecordHeader(2);
             writer.WriteBool(created);
             WriteView(writer, slot);
         }
@@ -119,17 +119,10 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     /// </summary>
     public ResultCode ApplyTimes(ReadOnlySpan<byte> body)
     {
-        var reader = new MessagePackReader(body);
-        if (!reader.TryReadArrayHeader(out int count))
+        if (!ScheduleTimesCommand.TryRead(body, out ScheduleTimesCommand command))
             return ResultCode.InvalidCommand;
-        MessagePackReader items = reader;
-        for (int i = 0; i < count; i++)
-        {
-            if (!ScheduleTimesItem.TryRead(ref reader, out _))
-                return ResultCode.InvalidCommand;
-        }
-
-        for (int i = 0; i < count; i++)
+        MessagePackReader items = command.Items;
+        for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(ScheduleTimesItem.TryRead(ref items, out ScheduleTimesItem item), "the times were already validated");
             if (_schedules.Find(item.Name) is not (not 0 and var slot))
@@ -217,7 +210,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     private void WriteView(in MessagePackWriter writer, long slot)
     {
         ScheduleRecord schedule = _schedules.Load(slot);
-        writer.WriteArrayHeader(ScheduleView.FieldCount);
+        writer.WriteRecordHeader(ScheduleView.RequiredFields);
         writer.WriteString(schedule.NameText());
         writer.WriteUInt64(schedule.Number);
         writer.WriteRaw(_schedules.ReadSpec(schedule));

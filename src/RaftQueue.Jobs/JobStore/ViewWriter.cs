@@ -23,19 +23,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         _jobs.Run.Load(job.Run);
         if (rare.MovedTo.Id.Sequence == 0)
             rare.MovedTo = default; // the move to another shard is still in flight
-        bool isMoved = !rare.Origin.IsNone || !rare.MovedTo.IsNone;
-        bool hasGroup = !rare.Group.IsEmpty;
         ReadOnlySpan<byte> heldBackBy = job.State == JobState.Ready ? limited.HeldBackBy(job) : default;
-        bool showsLimits = job.IsLimited || !heldBackBy.IsEmpty;
         bool depends =
             parts.HasFlag(JobParts.Dependencies) && (!rare.DependsOn.IsEmpty || _state.Dependencies.HasDependents(job.Sequence));
-        writer.WriteArrayHeader(
-            showsLimits ? JobView.LimitedFieldCount
-            : depends ? JobView.DependentFieldCount
-            : hasGroup ? JobView.GroupedFieldCount
-            : isMoved ? JobView.MovedFieldCount
-            : JobView.FieldCount
-        );
+        RecordWriter record = writer.WriteRecordHeader(JobView.RequiredFields);
         writer.WriteUInt64(job.Sequence);
         writer.WriteInt64(slot);
         writer.WriteString(_queues.At(job.Queue).Name);
@@ -63,43 +54,20 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         WriteRun(writer, job, parts, maxBytes);
         writer.WriteStringOrNil(rare.Schedule);
         writer.WriteInt64OrNil(rare.Schedule.IsEmpty ? null : rare.ScheduledForMs);
-        if (!isMoved && !hasGroup && !depends && !showsLimits)
-            return;
-        rare.Origin.Write(writer);
-        rare.MovedTo.Write(writer);
-        if (!hasGroup && !depends && !showsLimits)
-            return;
-        writer.WriteString(rare.Group);
-        if (!depends && !showsLimits)
-            return;
-        WriteDependencies(writer, job, depends, rare.DependsOn, maxBytes);
-        if (!showsLimits)
-            return;
-        writer.WriteRawOrNil(rare.Limits);
-        writer.WriteStringOrNil(heldBackBy);
-    }
-
-    /// <summary>
-    /// Writes the jobs that this job depends on as <see cref="DependencyRow"/>s, followed by a bounded list of the jobs that
-    /// depend on it.
-    /// </summary>
-    private void WriteDependencies(
-        in MessagePackWriter writer,
-        in JobRecord job,
-        bool isIncluded,
-        ReadOnlySpan<byte> dependsOn,
-        int maxBytes
-    )
-    {
-        if (!isIncluded)
-        {
-            writer.WriteArrayHeader(0);
-            writer.WriteArrayHeader(0);
-            return;
-        }
-
-        Dependencies.WriteAll(writer, job, new StoredDependencies(dependsOn), maxBytes);
-        Dependencies.WriteDependents(writer, job);
+        if (record.BeginOptional(!rare.Origin.IsNone))
+            rare.Origin.Write(writer);
+        if (record.BeginOptional(!rare.MovedTo.IsNone))
+            rare.MovedTo.Write(writer);
+        if (record.BeginOptional(!rare.Group.IsEmpty))
+            writer.WriteString(rare.Group);
+        if (record.BeginOptional(depends))
+            Dependencies.WriteAll(writer, job, new StoredDependencies(rare.DependsOn), maxBytes);
+        if (record.BeginOptional(depends))
+            Dependencies.WriteDependents(writer, job);
+        if (record.BeginOptional(!rare.Limits.IsEmpty))
+            writer.WriteRaw(rare.Limits);
+        if (record.BeginOptional(!heldBackBy.IsEmpty))
+            writer.WriteString(heldBackBy);
     }
 
     /// <summary>
@@ -153,7 +121,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             return;
         }
 
-        writer.WriteArrayHeader(3);
+        writer.WriteRecordHeader(JobView.RequiredLeaseFields);
         writer.WriteStringOrNil(run.Bytes(run.Attempt(run.AttemptCount - 1).Worker));
         writer.WriteUInt64(job.Fence);
         writer.WriteInt64(job.Time);
@@ -166,7 +134,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         {
             ref readonly RunAttempt attempt = ref _jobs.Run.Attempt(i);
             bool ended = attempt.Outcome != AttemptOutcome.Running;
-            writer.WriteArrayHeader(AttemptView.FieldCount);
+            writer.WriteRecordHeader(AttemptView.RequiredFields);
             writer.WriteInt64(attempt.Number);
             writer.WriteStringOrNil(_jobs.Run.Bytes(attempt.Worker));
             writer.WriteInt64(attempt.StartedAt);
@@ -178,7 +146,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
 
     public void WriteQueue(in MessagePackWriter writer, QueueState queue)
     {
-        writer.WriteArrayHeader(QueueView.FieldCount);
+        writer.WriteRecordHeader(QueueView.RequiredFields);
         writer.WriteString(queue.Name);
         byte[] settings = _queues.ReadSettings(queue);
         if (settings.Length == 0)
@@ -186,7 +154,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         else
             writer.WriteRaw(settings);
         writer.WriteBool(queue.Record.Paused);
-        writer.WriteArrayHeader(JobStates.Count);
+        writer.WriteRecordHeader(JobStates.Count);
         for (int each = 0; each < JobStates.Count; each++)
             writer.WriteInt64(queue.Count((JobState)each));
         writer.WriteInt64OrNil(OldestReadyAt(queue));
@@ -198,7 +166,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         writer.WriteArrayHeader(heldBy.Count);
         foreach ((byte[] name, long jobs) in heldBy)
         {
-            writer.WriteArrayHeader(HeldByRow.FieldCount);
+            writer.WriteRecordHeader(HeldByRow.RequiredFields);
             writer.WriteString(name);
             writer.WriteInt64(jobs);
         }
@@ -235,7 +203,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);
-            writer.WriteArrayHeader(2);
+            writer.WriteRecordHeader(2);
             writer.WriteBool(created);
             WriteQueue(writer, queue);
         }

@@ -26,6 +26,8 @@ internal struct IdempotencyRecord
     /// it granted ends.
     /// </summary>
     public UInt48 ExpiresAt;
+
+    /// <summary>The request's type. Bit 15 is zero and reserved to announce new fields in <see cref="Result"/>.</summary>
     public CommandType Type;
 
     /// <summary>The number of the request's leases that are still active.</summary>

@@ -11,13 +11,13 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
-    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
+    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Record.StoredBytes);
 
     /// <summary>Adds a message for another shard.</summary>
     /// <param name="number">A number from the shard's job sequence, unique among jobs and messages.</param>
     /// <param name="to">The destination shard. Unused for a dead letter, whose queue determines the shard.</param>
     /// <param name="type">The command that the destination applies.</param>
-    /// <param name="content">The part of the command that follows its envelope.</param>
+    /// <param name="content">The record that follows the command's envelope.</param>
     public void Add(ulong number, ShardId to, CommandType type, ReadOnlySpan<byte> content)
     {
         Invariant.That(type.IsShardMessage(), "CommandTypes.IsShardMessage lists every message type, so that backups pause it");
@@ -67,6 +67,9 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {
+        /// <summary>The space of a record in its page. The bytes after the last field are reserved for new fields.</summary>
+        public const int StoredBytes = 32;
+
         public ulong Number;
         public BlobRef Content;
         public ushort To;

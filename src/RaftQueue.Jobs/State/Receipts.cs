@@ -18,7 +18,7 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
 {
-    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Marshal.SizeOf<Record>());
+    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Record.StoredBytes);
 
     // Each entry is (sender shard << 32, message number, slot of the receipt). The confirmed ranges of a sender never overlap.
     private readonly OrderedTree _byKey = new(pages, PageNumber.Root, header + RecordSlab.HeaderSize);
@@ -142,6 +142,9 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
     private struct Record
     {
+        /// <summary>The space of a record in its page. The bytes after the last field are reserved for new fields.</summary>
+        public const int StoredBytes = 32;
+
         /// <summary>The sender has confirmed every message after this number and before the receipt's own.</summary>
         public long ConfirmedAfter;
 

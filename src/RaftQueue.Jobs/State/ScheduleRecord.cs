@@ -8,6 +8,9 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal struct ScheduleRecord
 {
+    /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
+    public const int StoredBytes = 368;
+
     /// <summary>
     /// The version of the schedule's timing, such as its cron expression. It is drawn from the counter for job sequence numbers
     /// whenever the timing is set. Fire times that were computed for another version are ignored.

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 
@@ -10,7 +9,7 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
-    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, Unsafe.SizeOf<ScheduleRecord>());
+    private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, ScheduleRecord.StoredBytes);
     private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(
         Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
     );

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct AttemptView
 {
-    internal const int FieldCount = 6;
+    internal const int RequiredFields = 6;
 
     public long Attempt;
     public ReadOnlySpan<byte> Worker;
@@ -21,12 +21,13 @@ public ref struct AttemptView
     public static bool TryRead(scoped ref MessagePackReader reader, out AttemptView view)
     {
         view = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadInt64(out view.Attempt)
             && reader.TryReadStringOrNil(out view.Worker)
             && reader.TryReadInt64(out view.StartedAtMs)
             && reader.TryReadInt64OrNil(out view.EndedAtMs)
             && reader.TryReadEnum(out view.Outcome)
-            && reader.TryReadStringOrNil(out view.Error);
+            && reader.TryReadStringOrNil(out view.Error)
+            && reader.TryEndRecord(rest);
     }
 }

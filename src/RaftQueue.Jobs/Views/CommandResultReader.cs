@@ -8,14 +8,15 @@ namespace RaftQueue.Jobs.Views;
 /// which depends on the command type and result code.
 /// </summary>
 /// <remarks>
-/// For a successful command, the body is a <see cref="SingleEnqueueView"/> (single enqueue), an array of <see cref="EnqueueRow"/>
-/// (batch enqueue), an array of <see cref="GrantView"/> (lease), an array of <see cref="TokenRow"/> (ack, nack, release and
-/// reschedule), an array of <see cref="ExtendRow"/> (extend), a <see cref="JobView"/> (cancel) or <c>[ created, QueueView ]</c>
-/// (PutQueue). For UniqueConflict it is an array of <see cref="RejectionRow"/>. Other commands define their own bodies, and a
-/// result without a body has nil.
+/// For a successful command, the body is a <see cref="SingleEnqueueView"/> (single enqueue), a <see cref="JobView"/> (cancel),
+/// <c>[ created, QueueView ]</c> (PutQueue), or rows of <see cref="EnqueueRow"/> (batch enqueue), <see cref="GrantView"/>
+/// (lease), <see cref="TokenRow"/> (ack, nack, release and reschedule) or <see cref="ExtendRow"/> (extend). For UniqueConflict,
+/// it has rows of <see cref="RejectionRow"/>. Other commands define their own bodies, and a result without a body has nil.
 /// </remarks>
 public ref struct CommandResultReader
 {
+    internal const int RequiredFields = 4;
+
     public ResultCode Code;
 
     /// <summary>Whether this is the stored outcome of an earlier request with the same idempotency key.</summary>
@@ -31,12 +32,19 @@ public ref struct CommandResultReader
     {
         result = default;
         var reader = new MessagePackReader(encoded);
-        if (!reader.TryReadArray(4) || !reader.TryReadEnum(out result.Code))
+        if (!reader.TryReadRecordHeader(RequiredFields, out _) || !reader.TryReadEnum(out result.Code))
             return false;
         if (!reader.TryReadBool(out result.Replayed) || !reader.TryReadInt64(out long index))
             return false;
         result.Index = new LogIndex(index);
         result.Body = reader;
         return true;
+    }
+
+    /// <summary>Moves from the start of a body that consists of rows, <c>[ [ row, … ] ]</c>, to its first row.</summary>
+    public static bool TryOpenRows(scoped ref MessagePackReader body, out int count)
+    {
+        count = 0;
+        return body.TryReadRecordHeader(1, out _) && body.TryReadArrayHeader(out count);
     }
 }

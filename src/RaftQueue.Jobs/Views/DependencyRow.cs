@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.Views;
 /// <summary>One dependency of a job: <c>[ sequence, slot, shard, state, isOpen, result, isResultOmitted ]</c>.</summary>
 public ref struct DependencyRow
 {
-    internal const int FieldCount = 7;
+    internal const int RequiredFields = 7;
 
     public JobId Id;
 
@@ -29,7 +29,7 @@ public ref struct DependencyRow
     {
         row = default;
         bool isValid =
-            reader.TryReadArray(FieldCount)
+            reader.TryReadRecordHeader(RequiredFields, out int rest)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadInt32(out int shard)
@@ -39,6 +39,6 @@ public ref struct DependencyRow
             & reader.TryReadBool(out row.IsResultOmitted);
         row.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
         row.State = (JobState?)state;
-        return isValid;
+        return isValid && reader.TryEndRecord(rest);
     }
 }

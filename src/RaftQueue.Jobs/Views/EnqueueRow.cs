@@ -10,12 +10,12 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState State, bool Created, bool Duplicate, bool? Replaced)
 {
-    internal const int FieldCount = 6;
+    internal const int RequiredFields = 6;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out EnqueueRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest))
             return false;
         if (!reader.TryReadUInt64(out ulong sequence) || !reader.TryReadInt64(out long slot))
             return false;
@@ -24,6 +24,6 @@ public readonly record struct EnqueueRow(ulong Sequence, long Slot, JobState Sta
         if (!reader.TryReadBool(out bool duplicate) || !reader.TryReadBoolOrNil(out bool? replaced))
             return false;
         row = new EnqueueRow(sequence, slot, state, created, duplicate, replaced);
-        return true;
+        return reader.TryEndRecord(rest);
     }
 }

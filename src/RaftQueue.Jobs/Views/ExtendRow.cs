@@ -8,18 +8,18 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public readonly record struct ExtendRow(TokenStatus Status, long ExpiresAtMs, long RemainingMs, bool CancelRequested)
 {
-    internal const int FieldCount = 4;
+    internal const int RequiredFields = 4;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadEnum(out TokenStatus status))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out TokenStatus status))
             return false;
         if (!reader.TryReadInt64(out long expires) || !reader.TryReadInt64(out long remaining))
             return false;
         if (!reader.TryReadBool(out bool cancelRequested))
             return false;
         row = new ExtendRow(status, expires, remaining, cancelRequested);
-        return true;
+        return reader.TryEndRecord(rest);
     }
 }

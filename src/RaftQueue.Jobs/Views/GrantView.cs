@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct GrantView
 {
-    internal const int FieldCount = 4;
+    internal const int RequiredFields = 4;
 
     public JobView Job;
     public ulong Fence;
@@ -18,10 +18,11 @@ public ref struct GrantView
     public static bool TryRead(scoped ref MessagePackReader reader, out GrantView view)
     {
         view = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && JobView.TryRead(ref reader, out view.Job)
             && reader.TryReadUInt64(out view.Fence)
             && reader.TryReadInt64(out view.ExpiresAtMs)
-            && reader.TryReadInt64(out view.RemainingMs);
+            && reader.TryReadInt64(out view.RemainingMs)
+            && reader.TryEndRecord(rest);
     }
 }

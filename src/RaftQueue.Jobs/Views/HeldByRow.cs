@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Views;
 /// <summary>A named limit that holds ready jobs of a queue back: <c>[ limit, jobs ]</c>.</summary>
 public ref struct HeldByRow
 {
-    internal const int FieldCount = 2;
+    internal const int RequiredFields = 2;
 
     /// <summary>The limit's name in UTF-8.</summary>
     public ReadOnlySpan<byte> Limit;
@@ -16,6 +16,9 @@ public ref struct HeldByRow
     public static bool TryRead(scoped ref MessagePackReader reader, out HeldByRow row)
     {
         row = default;
-        return reader.TryReadArray(FieldCount) && reader.TryReadString(out row.Limit) && reader.TryReadInt64(out row.Jobs);
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
+            && reader.TryReadString(out row.Limit)
+            && reader.TryReadInt64(out row.Jobs)
+            && reader.TryEndRecord(rest);
     }
 }

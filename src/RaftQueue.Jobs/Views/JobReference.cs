@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct JobReference
 {
-    private const int FieldCount = 4;
+    private const int RequiredFields = 4;
 
     public JobId Id;
 
@@ -26,7 +26,7 @@ public ref struct JobReference
             return;
         }
 
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteUInt64(Id.Sequence);
         writer.WriteInt64(Id.Shard.Value);
         writer.WriteInt64(Id.Slot);
@@ -39,12 +39,12 @@ public ref struct JobReference
         if (reader.TryReadNil())
             return true;
         bool isValid =
-            reader.TryReadArray(FieldCount)
+            reader.TryReadRecordHeader(RequiredFields, out int rest)
             & reader.TryReadUInt64(out ulong sequence)
             & reader.TryReadInt32(out int shard)
             & reader.TryReadInt64(out long slot)
             & reader.TryReadString(out job.Queue);
         job.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
-        return isValid && shard is >= 0 and <= ushort.MaxValue && slot is >= 0 and <= JobId.MaxSlot;
+        return isValid && shard is >= 0 and <= ushort.MaxValue && slot is >= 0 and <= JobId.MaxSlot && reader.TryEndRecord(rest);
     }
 }

@@ -9,29 +9,8 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct JobView
 {
-    internal const int FieldCount = 27;
-
-    /// <summary>
-    /// The length of the encoded array for a job that was moved to or from another queue. Optional fields come last and are left
-    /// out if unused.
-    /// </summary>
-    internal const int MovedFieldCount = 29;
-
-    /// <summary>
-    /// The length of the encoded array for a job that belongs to a group. Optional fields come last and are left out if unused.
-    /// </summary>
-    internal const int GroupedFieldCount = 30;
-
-    /// <summary>
-    /// The length of the encoded array for a job with dependencies or dependents. Optional fields come last and are left out if
-    /// unused.
-    /// </summary>
-    internal const int DependentFieldCount = 32;
-
-    /// <summary>
-    /// The length of the encoded array for a job with named rate or concurrency limits, which includes all optional fields.
-    /// </summary>
-    internal const int LimitedFieldCount = 34;
+    internal const int RequiredFields = 27;
+    internal const int RequiredLeaseFields = 3;
 
     public ulong Sequence;
     public long Slot;
@@ -109,7 +88,7 @@ public ref struct JobView
     public int DependentCount;
 
     /// <summary>
-    /// A reader positioned at the first of <see cref="DependentCount"/> dependents, each <c>[ sequence, slot ]</c>. Copy it
+    /// A reader positioned at the first of <see cref="DependentCount"/> dependents, each a <see cref="DependentRow"/>. Copy it
     /// before reading.
     /// </summary>
     public MessagePackReader Dependents;
@@ -127,19 +106,16 @@ public ref struct JobView
     {
         JobView read = default;
         bool isValid =
-            reader.TryReadArrayHeader(out int count)
-            && count is FieldCount or MovedFieldCount or GroupedFieldCount or DependentFieldCount or LimitedFieldCount
-            && read.TryReadFields(ref reader);
-        if (isValid && count >= MovedFieldCount)
-            isValid = JobReference.TryRead(ref reader, out read.Origin) && JobReference.TryRead(ref reader, out read.MovedTo);
-        if (isValid && count >= GroupedFieldCount)
-            isValid = reader.TryReadString(out read.Group);
-        if (isValid && count >= DependentFieldCount)
-            isValid =
-                TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies)
-                && TryReadRows(ref reader, out read.DependentCount, out read.Dependents);
-        if (isValid && count == LimitedFieldCount)
-            isValid = LimitNames.TryRead(ref reader, out read.Limits) && reader.TryReadStringOrNil(out read.HeldBackBy);
+            reader.TryReadRecordHeader(RequiredFields, out int rest)
+            && read.TryReadFields(ref reader)
+            && (reader.TryReadAbsent(ref rest) || JobReference.TryRead(ref reader, out read.Origin))
+            && (reader.TryReadAbsent(ref rest) || JobReference.TryRead(ref reader, out read.MovedTo))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.Group))
+            && (reader.TryReadAbsent(ref rest) || TryReadRows(ref reader, out read.DependencyCount, out read.Dependencies))
+            && (reader.TryReadAbsent(ref rest) || TryReadRows(ref reader, out read.DependentCount, out read.Dependents))
+            && (reader.TryReadAbsent(ref rest) || LimitNames.TryRead(ref reader, out read.Limits))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.HeldBackBy))
+            && reader.TryEndRecord(rest);
         view = read;
         return isValid;
     }
@@ -193,10 +169,11 @@ public ref struct JobView
         HasLease = !reader.TryReadNil();
         return !HasLease
             || (
-                reader.TryReadArray(3)
+                reader.TryReadRecordHeader(RequiredLeaseFields, out int rest)
                 && reader.TryReadStringOrNil(out LeaseWorker)
                 && reader.TryReadUInt64(out LeaseFence)
                 && reader.TryReadInt64(out LeaseExpiresAtMs)
+                && reader.TryEndRecord(rest)
             );
     }
 }

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Views;
 /// <summary>A named limit and its current usage: <c>[ name, limit, running ]</c>.</summary>
 public ref struct LimitView
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public ReadOnlySpan<byte> Name;
     public Limit Limit;
@@ -19,7 +19,7 @@ public ref struct LimitView
     public static void Write(in MessagePackWriter writer, ReadOnlySpan<byte> name, Limit limit, long running)
     {
         ArgumentNullException.ThrowIfNull(limit);
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteString(name);
         limit.Write(writer);
         writer.WriteInt64(running);
@@ -28,9 +28,10 @@ public ref struct LimitView
     public static bool TryRead(scoped ref MessagePackReader reader, out LimitView view)
     {
         view = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadString(out view.Name)
             && Limit.TryRead(ref reader, out view.Limit)
-            && reader.TryReadInt64(out view.Running);
+            && reader.TryReadInt64(out view.Running)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -8,16 +8,16 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public readonly record struct OperationRow(ulong Number, long Slot)
 {
-    internal const int FieldCount = 2;
+    internal const int RequiredFields = 2;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out OperationRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest))
             return false;
         if (!reader.TryReadUInt64(out ulong number) || !reader.TryReadInt64(out long slot))
             return false;
         row = new OperationRow(number, slot);
-        return true;
+        return reader.TryEndRecord(rest);
     }
 }

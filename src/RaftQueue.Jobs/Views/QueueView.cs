@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct QueueView
 {
-    internal const int FieldCount = 10;
+    internal const int RequiredFields = 10;
 
     public ReadOnlySpan<byte> Name;
 
@@ -39,13 +39,13 @@ public ref struct QueueView
     public static bool TryRead(scoped ref MessagePackReader reader, out QueueView view)
     {
         view = default;
-        if (!reader.TryReadArray(FieldCount))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest))
             return false;
         if (!reader.TryReadString(out view.Name) || reader.NextType is not (MessagePackType.Map or MessagePackType.Nil))
             return false;
         if (!reader.TryReadRaw(out view.Settings) || !reader.TryReadBool(out view.Paused))
             return false;
-        if (!reader.TryReadArray(JobStates.Count))
+        if (!reader.TryReadRecordHeader(JobStates.Count, out int otherStates))
             return false;
         for (int i = 0; i < JobStates.Count; i++)
         {
@@ -54,7 +54,8 @@ public ref struct QueueView
         }
 
         bool isRead =
-            reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
+            reader.TryEndRecord(otherStates)
+            && reader.TryReadInt64OrNil(out view.OldestReadyAtMs)
             && reader.TryReadInt64(out view.EnqueuedTotal)
             && reader.TryReadInt64(out view.SucceededTotal)
             && reader.TryReadInt64(out view.FailedTotal)
@@ -63,6 +64,6 @@ public ref struct QueueView
         view.HeldBy = reader;
         for (int i = 0; isRead && i < view.HeldByCount; i++)
             isRead = HeldByRow.TryRead(ref reader, out _);
-        return isRead;
+        return isRead && reader.TryEndRecord(rest);
     }
 }

@@ -8,18 +8,18 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public readonly record struct RejectionRow(int JobIndex, ResultCode Code, ulong? HolderSequence, long? HolderSlot)
 {
-    internal const int FieldCount = 4;
+    internal const int RequiredFields = 4;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out RejectionRow row)
     {
         row = default;
-        if (!reader.TryReadArray(FieldCount))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest))
             return false;
         if (!reader.TryReadInt32(out int index) || !reader.TryReadEnum(out ResultCode code))
             return false;
         if (!reader.TryReadUInt64OrNil(out ulong? sequence) || !reader.TryReadInt64OrNil(out long? slot))
             return false;
         row = new RejectionRow(index, code, sequence, slot);
-        return true;
+        return reader.TryEndRecord(rest);
     }
 }

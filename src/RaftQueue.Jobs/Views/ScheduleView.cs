@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct ScheduleView
 {
-    internal const int FieldCount = 10;
+    internal const int RequiredFields = 10;
 
     public ReadOnlySpan<byte> Name;
 
@@ -43,7 +43,11 @@ public ref struct ScheduleView
     public static bool TryRead(scoped ref MessagePackReader reader, out ScheduleView view)
     {
         view = default;
-        if (!reader.TryReadArray(FieldCount) || !reader.TryReadString(out view.Name) || !reader.TryReadUInt64(out view.Number))
+        if (
+            !reader.TryReadRecordHeader(RequiredFields, out int rest)
+            || !reader.TryReadString(out view.Name)
+            || !reader.TryReadUInt64(out view.Number)
+        )
             return false;
         if (!reader.TryReadRaw(out ReadOnlySpan<byte> spec) || !ScheduleSpec.TryRead(spec, out view.Spec))
             return false;
@@ -63,6 +67,7 @@ public ref struct ScheduleView
         return reader.TryReadUInt64(out view.LastSequence)
             && reader.TryReadInt64(out view.LastSlot)
             && reader.TryReadInt64OrNil(out view.ErrorAtMs)
-            && reader.TryReadEnum(out view.Error);
+            && reader.TryReadEnum(out view.Error)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.Views;
 /// </summary>
 public ref struct SingleEnqueueView
 {
-    internal const int FieldCount = 4;
+    internal const int RequiredFields = 4;
 
     public bool Created;
     public bool Duplicate;
@@ -22,10 +22,11 @@ public ref struct SingleEnqueueView
     public static bool TryRead(scoped ref MessagePackReader reader, out SingleEnqueueView view)
     {
         view = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadBool(out view.Created)
             && reader.TryReadBool(out view.Duplicate)
             && reader.TryReadBoolOrNil(out view.Replaced)
-            && JobView.TryRead(ref reader, out view.Job);
+            && JobView.TryRead(ref reader, out view.Job)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -4,8 +4,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// The result for one token of an ack, nack, release or reschedule. It is encoded as <c>[ status ]</c> or, with follow-up jobs,
-/// as <c>[ ok, [ id|nil, … ] ]</c> or <c>[ refused, code, index ]</c>.
+/// The result for one token of an ack, nack, release or reschedule: <c>[ status, [ id|nil, … ]?, refusal?, refused? ]</c>.
 /// </summary>
 /// <param name="Status">Whether the token was accepted.</param>
 /// <param name="FollowUps">
@@ -21,29 +20,31 @@ public readonly record struct TokenRow(
     int Refused = 0
 )
 {
-    internal const int FieldCount = 1;
+    internal const int RequiredFields = 1;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out TokenRow row)
     {
         row = default;
-        if (!reader.TryReadArrayHeader(out int fields) || !reader.TryReadEnum(out TokenStatus status))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out TokenStatus status))
             return false;
-        row = new TokenRow(status);
-        if (fields == FieldCount)
-            return true;
-        if (status != TokenStatus.Refused)
-            return TryReadFollowUps(ref reader, ref row);
-        if (!reader.TryReadEnum(out ResultCode refusal) || !reader.TryReadInt32(out int refused))
-            return false;
-        row = row with { Refusal = refusal, Refused = refused };
-        return true;
+        string?[]? followUps = null;
+        ResultCode refusal = default;
+        int refused = 0;
+        bool isRead =
+            (reader.TryReadAbsent(ref rest) || TryReadFollowUps(ref reader, out followUps))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out refusal))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out refused))
+            && reader.TryEndRecord(rest);
+        row = new TokenRow(status, followUps, refusal, refused);
+        return isRead;
     }
 
-    private static bool TryReadFollowUps(scoped ref MessagePackReader reader, ref TokenRow row)
+    private static bool TryReadFollowUps(scoped ref MessagePackReader reader, out string?[]? ids)
     {
+        ids = null;
         if (!reader.TryReadArrayHeader(out int count))
             return false;
-        var ids = new string?[count];
+        ids = new string?[count];
         for (int i = 0; i < count; i++)
         {
             if (!reader.TryReadStringOrNil(JobId.TextLength, out ReadOnlySpan<byte> id))
@@ -51,7 +52,6 @@ public readonly record struct TokenRow(
             ids[i] = id.IsEmpty ? null : Encoding.ASCII.GetString(id);
         }
 
-        row = row with { FollowUps = ids };
         return true;
     }
 }

@@ -93,7 +93,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         if (count == 0)
             return null;
         using var body = new PooledBuffer();
-        new MessagePackWriter(body).WriteArrayHeader(count);
+        ScheduleTimesCommand.WriteStart(new MessagePackWriter(body), count);
         body.Write(items.WrittenSpan);
         return body.WrittenSpan.ToArray();
     }

@@ -182,7 +182,7 @@ public static class Bodies
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                writer.WriteArrayHeader(1);
+                ScheduleTimesCommand.WriteStart(writer, 1);
                 ScheduleTimesItem.Write(writer, Encoding.UTF8.GetBytes(name), number, after, times);
             }
         );
@@ -202,7 +202,7 @@ public static class Bodies
                     BitConverter.GetBytes(ModelDeadLetter.HashOf("q"))
                 );
                 writer.WriteArrayHeader(1);
-                writer.WriteArrayHeader(6);
+                writer.WriteRecordHeader(6);
                 writer.WriteInt64(1);
                 writer.WriteString("w");
                 // The attempt's timestamps are far in the future, as if the sending shard's clock were ahead.

@@ -98,7 +98,7 @@ internal sealed class JobWorkload : IDisposable
         _leases.Clear();
         Invariant.That(
             CommandResultReader.TryRead(_output.Encoded(_output.Results[0]), out CommandResultReader result)
-                && result.Body.TryReadArrayHeader(out int count)
+                && CommandResultReader.TryOpenRows(ref result.Body, out int count)
                 && count > 0,
             "jobs are leased"
         );

@@ -265,11 +265,10 @@ internal static class CommandText
 
     private static string ScheduleTimes(JobModel model, ReadOnlySpan<byte> body)
     {
-        var reader = new MessagePackReader(body);
-        Require.Readable(reader.TryReadArrayHeader(out int count));
-        for (int i = 0; i < count; i++)
+        Require.Readable(ScheduleTimesCommand.TryRead(body, out ScheduleTimesCommand command));
+        for (int i = 0; i < command.Count; i++)
         {
-            Require.Readable(ScheduleTimesItem.TryRead(ref reader, out ScheduleTimesItem item));
+            Require.Readable(ScheduleTimesItem.TryRead(ref command.Items, out ScheduleTimesItem item));
             long[] times = new long[item.Count];
             foreach (ref long time in times.AsSpan())
                 Require.Readable(item.Times.TryReadInt64(out time));

@@ -23,13 +23,12 @@ public static class ResultText
         // Triggering a recurring schedule manually returns the same result format as enqueuing a single job.
         if (type == CommandType.RunSchedule)
             (type, single) = (CommandType.Enqueue, true);
-        MessagePackReader body = result.Body;
+        Require.Readable(result.Body.TryReadRaw(out ReadOnlySpan<byte> encodedBody));
+        var body = new MessagePackReader(encodedBody);
         var rows = new List<string>();
+        int rest = 0;
         if (body.TryReadNil())
-        {
-            Require.Readable(body.IsAtEnd);
             return head;
-        }
 
         if (
             type
@@ -46,8 +45,7 @@ public static class ResultText
         }
         else if (type is CommandType.PutQueue or CommandType.Pause or CommandType.Resume)
         {
-            Require.Readable(body.TryReadArrayHeader(out int two));
-            Require.Readable(two == 2);
+            Require.Readable(body.TryReadRecordHeader(2, out rest));
             Require.Readable(body.TryReadBool(out bool created));
             Require.Readable(QueueView.TryRead(ref body, out QueueView queue));
             rows.Add($"{created} {ViewText.Of(queue)}");
@@ -60,24 +58,24 @@ public static class ResultText
         }
         else if (type == CommandType.PutLimit)
         {
-            Require.Readable(body.TryReadArrayHeader(out int two));
-            Require.Readable(two == 2);
+            Require.Readable(body.TryReadRecordHeader(2, out rest));
             Require.Readable(body.TryReadBool(out bool isNew));
             Require.Readable(LimitView.TryRead(ref body, out LimitView limit));
             rows.Add(Limit(isNew, ViewText.Text(limit.Name)!, limit.Limit, limit.Running));
         }
         else if (type is CommandType.PutSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule)
         {
+            Require.Readable(type != CommandType.PutSchedule || body.TryReadRecordHeader(2, out rest));
             rows.Add(Schedule(type, ref body));
         }
         else
         {
-            Require.Readable(body.TryReadArrayHeader(out int count));
+            Require.Readable(body.TryReadRecordHeader(1, out rest) & body.TryReadArrayHeader(out int count));
             for (int i = 0; i < count; i++)
                 rows.Add(Row(type, result.Code, ref body, ids, tokens));
         }
 
-        Require.Readable(body.IsAtEnd);
+        Require.Readable(body.TryEndRecord(rest) && body.IsAtEnd);
         return head + string.Concat(rows.Select(row => "\n  " + row));
     }
 
@@ -113,7 +111,6 @@ public static class ResultText
         string created = "";
         if (type == CommandType.PutSchedule)
         {
-            Require.Readable(body.TryReadArrayHeader(out int two) && two == 2);
             Require.Readable(body.TryReadBool(out bool isNew));
             created = $"{isNew} ";
         }

@@ -26,10 +26,8 @@ public static class ViewText
         reader = view.Dependents;
         for (int i = 0; i < view.DependentCount; i++)
         {
-            Require.Readable(reader.TryReadArrayHeader(out int two) && two == 2);
-            Require.Readable(reader.TryReadUInt64(out ulong sequence));
-            Require.Readable(reader.TryReadInt64(out _));
-            dependents.Add(sequence);
+            Require.Readable(DependentRow.TryRead(ref reader, out DependentRow row));
+            dependents.Add(row.Sequence);
         }
 
         return new JobDetails

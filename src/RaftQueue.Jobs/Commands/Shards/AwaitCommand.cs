@@ -4,17 +4,18 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Subscribes another shard to jobs in this shard that its jobs depend on: <c>[ envelope, [ shard, dependency, … ] ]</c>. Each
-/// dependency has a subscription number (see <see cref="DependencyList"/>).
+/// Subscribes another shard to jobs in this shard that its jobs depend on: <c>[ envelope, [ shard, [ dependency, … ] ] ]</c>.
+/// Each <see cref="Dependency"/> has a subscription number.
 /// </summary>
 public ref struct AwaitCommand
 {
-    private const int FieldCount = 2;
+    private const int RequiredFields = 2;
+    private const int RequiredContentFields = 2;
     private const ulong MaxNumber = (1UL << 52) - 1;
 
     public CommandEnvelope Envelope;
 
-    private MessagePackReader _rest;
+    private MessagePackReader _dependencies;
     private int _remaining;
 
     /// <summary>The subscribing shard.</summary>
@@ -26,8 +27,9 @@ public ref struct AwaitCommand
     /// </summary>
     public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies)
     {
-        writer.WriteArrayHeader(dependencies.Length + 1);
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteInt64(shard.Value);
+        writer.WriteArrayHeader(dependencies.Length);
         foreach (Dependency dependency in dependencies)
             dependency.Write(writer);
     }
@@ -35,22 +37,24 @@ public ref struct AwaitCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out AwaitCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope))
+        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope))
             return false;
-        if (!reader.TryReadArrayHeader(out int count) || count is < 2 or > JobLimits.MaxDependencies + 1)
+        if (!reader.TryReadRecordHeader(RequiredContentFields, out int contentRest))
             return false;
         if (!reader.TryReadInt32(out int shard) || shard is < 0 or > ushort.MaxValue)
             return false;
+        if (!reader.TryReadArrayHeader(out int count) || count is < 1 or > JobLimits.MaxDependencies)
+            return false;
         command.Shard = new ShardId((ushort)shard);
-        command._rest = reader;
-        command._remaining = count - 1;
-        for (int i = 1; i < count; i++)
+        command._dependencies = reader;
+        command._remaining = count;
+        for (int i = 0; i < count; i++)
         {
-            if (!DependencyList.TryReadOne(ref reader, out Dependency dependency) || dependency.Number is 0 or > MaxNumber)
+            if (!Dependency.TryRead(ref reader, out Dependency dependency) || dependency.Number is 0 or > MaxNumber)
                 return false;
         }
 
-        return true;
+        return reader.TryEndRecord(contentRest) && reader.TryEndRecord(rest);
     }
 
     public bool TryNext(out Dependency dependency)
@@ -58,7 +62,7 @@ public ref struct AwaitCommand
         dependency = default;
         if (_remaining-- <= 0)
             return false;
-        Invariant.That(DependencyList.TryReadOne(ref _rest, out dependency), "the command was already validated");
+        Invariant.That(Dependency.TryRead(ref _dependencies, out dependency), "the command was already validated");
         return true;
     }
 }

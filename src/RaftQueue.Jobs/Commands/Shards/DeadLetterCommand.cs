@@ -5,13 +5,14 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Adds a dead job to a dead-letter queue: <c>[ envelope, queue, origin, reason, diedIn, [ attempt, … ], job ]</c>. See
+/// Adds a dead job to a dead-letter queue: <c>[ envelope, [ queue, origin, reason, diedIn, [ attempt, … ], job ] ]</c>. See
 /// <see cref="JobReference"/>, <see cref="AttemptView"/> and <see cref="JobSpec"/>. To write it, call <see cref="WriteStart"/>,
 /// then write the attempts and the job.
 /// </summary>
 public ref struct DeadLetterCommand
 {
-    internal const int FieldCount = 7;
+    internal const int RequiredFields = 2;
+    private const int RequiredContentFields = 6;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -41,7 +42,7 @@ public ref struct DeadLetterCommand
         scoped ReadOnlySpan<byte> diedIn
     )
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         WriteContentStart(writer, queue, origin, reason, diedIn);
     }
 
@@ -54,6 +55,7 @@ public ref struct DeadLetterCommand
         scoped ReadOnlySpan<byte> diedIn
     )
     {
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteString(queue);
         origin.Write(writer);
         writer.WriteInt64((byte)reason);
@@ -66,7 +68,10 @@ public ref struct DeadLetterCommand
     internal static void ReadRoute(ReadOnlySpan<byte> content, out ReadOnlySpan<byte> queue, out JobId origin)
     {
         var reader = new MessagePackReader(content);
-        bool isValid = reader.TryReadQueueName(out queue) & JobReference.TryRead(ref reader, out JobReference reference);
+        bool isValid =
+            reader.TryReadRecordHeader(RequiredContentFields, out _)
+            & reader.TryReadQueueName(out queue)
+            & JobReference.TryRead(ref reader, out JobReference reference);
         Invariant.That(isValid, "a dead letter in the outbox can be read");
         origin = reference.Id;
     }
@@ -75,7 +80,8 @@ public ref struct DeadLetterCommand
     {
         DeadLetterCommand read = default;
         bool isValid =
-            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
+            CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out read.Envelope)
+            && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
             && reader.TryReadQueueName(out read.Queue)
             && JobReference.TryRead(ref reader, out read.Origin)
             && QueueName.IsValid(read.Origin.Queue)
@@ -85,7 +91,9 @@ public ref struct DeadLetterCommand
             && read.DiedIn.Length % sizeof(ulong) == 0
             && read.TryReadAttempts(ref reader)
             && JobSpec.TryRead(ref reader, out read.Job)
-            && read.Job.DependsOn.IsEmpty;
+            && read.Job.DependsOn.IsEmpty
+            && reader.TryEndRecord(contentRest)
+            && reader.TryEndRecord(rest);
         command = read;
         return isValid;
     }

@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct DeliveredCommand
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     /// <summary>
     /// The slot (record number) of the delivered message in this shard's outbox. Together with <see cref="Sequence"/>, it
@@ -23,7 +23,7 @@ public ref struct DeliveredCommand
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteInt64(Slot);
         writer.WriteUInt64(Sequence);
         writer.WriteRaw(Result);
@@ -33,9 +33,10 @@ public ref struct DeliveredCommand
     {
         command = default;
         var reader = new MessagePackReader(body);
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadInt64(out command.Slot)
             && reader.TryReadUInt64(out command.Sequence)
-            && reader.TryReadRaw(out command.Result);
+            && reader.TryReadRaw(out command.Result)
+            && reader.TryEndRecord(rest);
     }
 }

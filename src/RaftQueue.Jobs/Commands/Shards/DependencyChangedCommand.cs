@@ -8,8 +8,8 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct DependencyChangedCommand
 {
-    private const int FieldCount = 2;
-    private const int ContentFieldCount = 5;
+    private const int RequiredFields = 2;
+    private const int RequiredContentFields = 5;
 
     public CommandEnvelope Envelope;
 
@@ -33,7 +33,7 @@ public ref struct DependencyChangedCommand
     /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(ContentFieldCount);
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteUInt64(Number);
         writer.WriteUInt64(Version);
         writer.WriteInt64((byte)Status);
@@ -44,12 +44,14 @@ public ref struct DependencyChangedCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out DependencyChangedCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
-            && reader.TryReadArray(ContentFieldCount)
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
+            && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
             && reader.TryReadUInt64(out command.Number)
             && reader.TryReadUInt64(out command.Version)
             && reader.TryReadEnum(out command.Status)
             && reader.TryReadBool(out command.WasCancelled)
-            && reader.TryReadBinaryOrNil(out command.Result);
+            && reader.TryReadBinaryOrNil(out command.Result)
+            && reader.TryEndRecord(contentRest)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -3,12 +3,13 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Enqueues follow-up jobs in this shard on behalf of a job that finished in another shard: <c>[ envelope, [ followUp, … ] ]</c>.
-/// See <see cref="FollowUp"/>.
+/// Enqueues follow-up jobs in this shard on behalf of a job that finished in another shard:
+/// <c>[ envelope, [ [ followUp, … ] ] ]</c>. See <see cref="FollowUp"/>.
 /// </summary>
 public ref struct FollowUpsCommand
 {
-    private const int FieldCount = 2;
+    internal const int RequiredContentFields = 1;
+    private const int RequiredFields = 2;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> FollowUps;
@@ -16,7 +17,10 @@ public ref struct FollowUpsCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out FollowUpsCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
-            && FollowUp.TryReadAll(ref reader, out command.FollowUps);
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
+            && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
+            && FollowUp.TryReadAll(ref reader, out command.FollowUps)
+            && reader.TryEndRecord(contentRest)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -5,12 +5,12 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>
 /// Announces that another shard is about to enqueue a job that depends on jobs in this shard: <c>[ envelope, dependencies ]</c>
 /// (see <see cref="DependencyList"/>). This shard retains their outcomes for <see cref="JobLimits.DependencyHoldMs"/>, so that
-/// the later <see cref="AwaitCommand"/> finds them even if their retention has ended. The result is an array with the positions
+/// the later <see cref="AwaitCommand"/> finds them even if their retention has ended. The result's rows are the positions
 /// of the jobs that do not exist.
 /// </summary>
 public ref struct HoldDependenciesCommand
 {
-    private const int FieldCount = 2;
+    private const int RequiredFields = 2;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Jobs;
@@ -18,7 +18,7 @@ public ref struct HoldDependenciesCommand
     public static void Write(in MessagePackWriter writer, IReadOnlyList<JobId> jobs)
     {
         ArgumentNullException.ThrowIfNull(jobs);
-        default(CommandEnvelope).WriteStart(writer, FieldCount);
+        default(CommandEnvelope).WriteStart(writer, RequiredFields);
         DependencyList.WriteStart(writer, jobs.Count, runsAfterFailure: false);
         foreach (JobId job in jobs)
             new Dependency
@@ -32,7 +32,8 @@ public ref struct HoldDependenciesCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out HoldDependenciesCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
-            && DependencyList.TryRead(ref reader, out command.Jobs);
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
+            && DependencyList.TryRead(ref reader, out command.Jobs)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -10,8 +10,8 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct LimitPermitCommand
 {
-    private const int FieldCount = 2;
-    private const int ContentFieldCount = 7;
+    private const int RequiredFields = 2;
+    private const int RequiredContentFields = 7;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Name;
@@ -46,7 +46,7 @@ public ref struct LimitPermitCommand
     /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(ContentFieldCount);
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteString(Name);
         writer.WriteInt64(From.Value);
         writer.WriteInt64OrNil(Lent);
@@ -61,8 +61,8 @@ public ref struct LimitPermitCommand
         command = default;
         int from = 0;
         bool isRead =
-            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out command.Envelope)
-            && reader.TryReadArray(ContentFieldCount)
+            CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
+            && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
             && reader.TryReadQueueName(out command.Name)
             && reader.TryReadInt32(out from)
             && from is >= 0 and <= ushort.MaxValue
@@ -71,7 +71,9 @@ public ref struct LimitPermitCommand
             && TryReadCount(ref reader, out command.Requested)
             && TryReadCount(ref reader, out command.Started)
             && TryReadCount(ref reader, out command.Unused)
-            && TryReadCount(ref reader, out command.Released);
+            && TryReadCount(ref reader, out command.Released)
+            && reader.TryEndRecord(contentRest)
+            && reader.TryEndRecord(rest);
         command.From = new ShardId((ushort)from);
         return isRead;
     }

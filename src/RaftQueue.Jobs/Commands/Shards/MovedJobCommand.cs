@@ -9,8 +9,8 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct MovedJobCommand
 {
-    internal const int FieldCount = 3;
-    private const int ContentFieldCount = 4;
+    private const int RequiredFields = 2;
+    private const int RequiredContentFields = 4;
 
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> Queue;
@@ -42,7 +42,7 @@ public ref struct MovedJobCommand
         bool hasJoinedGroup
     )
     {
-        writer.WriteArrayHeader(ContentFieldCount);
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteString(queue);
         origin.Write(writer);
         job.Write(writer);
@@ -53,22 +53,21 @@ public ref struct MovedJobCommand
     {
         MovedJobCommand read = default;
         bool isRead =
-            CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out read.Envelope)
+            CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out read.Envelope)
             && TryReadContent(ref reader, ref read)
-            && (
-                reader.TryReadNil()
-                || (reader.TryReadBinary(out read.PredecessorKey) && read.PredecessorKey.Length == CommandEnvelope.HashBytes)
-            );
+            && (reader.TryReadAbsent(ref rest) || CommandEnvelope.TryReadHash(ref reader, out read.PredecessorKey))
+            && reader.TryEndRecord(rest);
         command = read;
         return isRead;
     }
 
     internal static bool TryReadContent(scoped ref MessagePackReader reader, scoped ref MovedJobCommand command) =>
-        reader.TryReadArray(ContentFieldCount)
+        reader.TryReadRecordHeader(RequiredContentFields, out int rest)
         && reader.TryReadQueueName(out command.Queue)
         && JobReference.TryRead(ref reader, out command.Origin)
         && !command.Origin.IsNone
         && JobSpec.TryRead(ref reader, out command.Job)
         && command.Job.DependsOn.IsEmpty
-        && reader.TryReadBool(out command.HasJoinedGroup);
+        && reader.TryReadBool(out command.HasJoinedGroup)
+        && reader.TryEndRecord(rest);
 }

@@ -14,11 +14,11 @@ public readonly record struct PauseDeliveryCommand(ulong Holder, long DurationMs
 {
     public const long MaxDurationMs = 5_000;
 
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public void Write(in MessagePackWriter writer)
     {
-        default(CommandEnvelope).WriteStart(writer, FieldCount);
+        default(CommandEnvelope).WriteStart(writer, RequiredFields);
         writer.WriteUInt64(Holder);
         writer.WriteInt64(DurationMs);
     }
@@ -26,11 +26,11 @@ public readonly record struct PauseDeliveryCommand(ulong Holder, long DurationMs
     public static bool TryRead(ReadOnlySpan<byte> body, out PauseDeliveryCommand command)
     {
         command = default;
-        if (!CommandEnvelope.TryReadStart(body, FieldCount, out MessagePackReader reader, out _))
+        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out _))
             return false;
         if (!reader.TryReadUInt64(out ulong holder) || !reader.TryReadInt64(out long durationMs))
             return false;
         command = new PauseDeliveryCommand(holder, durationMs);
-        return durationMs is >= 0 and <= MaxDurationMs;
+        return durationMs is >= 0 and <= MaxDurationMs && reader.TryEndRecord(rest);
     }
 }

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ]</c>.</summary>
 public ref struct AckItem : ITokenItem<AckItem>
 {
-    private const int FieldCount = LeaseReference.FieldCount + 2;
+    private const int RequiredFields = LeaseReference.FieldCount + 2;
 
     public LeaseReference Lease;
 
@@ -17,7 +17,7 @@ public ref struct AckItem : ITokenItem<AckItem>
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteBinaryOrNil(Result);
         writer.WriteRawOrNil(FollowUps);
@@ -26,9 +26,10 @@ public ref struct AckItem : ITokenItem<AckItem>
     public static bool TryRead(scoped ref MessagePackReader reader, out AckItem item)
     {
         item = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadBinaryOrNil(JobLimits.MaxPayloadBytes, out item.Result)
-            && FollowUp.TryReadAll(ref reader, out item.FollowUps);
+            && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && reader.TryEndRecord(rest);
     }
 }

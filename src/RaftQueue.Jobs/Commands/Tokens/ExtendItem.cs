@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ]</c>.</summary>
 public ref struct ExtendItem : ITokenItem<ExtendItem>
 {
-    private const int FieldCount = LeaseReference.FieldCount + 2;
+    private const int RequiredFields = LeaseReference.FieldCount + 2;
 
     public LeaseReference Lease;
     public long LeaseMs;
@@ -15,7 +15,7 @@ public ref struct ExtendItem : ITokenItem<ExtendItem>
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64(LeaseMs);
         writer.WriteBinaryOrNil(Progress);
@@ -24,10 +24,11 @@ public ref struct ExtendItem : ITokenItem<ExtendItem>
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendItem item)
     {
         item = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadDuration(out item.LeaseMs)
             && item.LeaseMs > 0
-            && reader.TryReadBinaryOrNil(JobLimits.MaxProgressBytes, out item.Progress);
+            && reader.TryReadBinaryOrNil(JobLimits.MaxProgressBytes, out item.Progress)
+            && reader.TryEndRecord(rest);
     }
 }

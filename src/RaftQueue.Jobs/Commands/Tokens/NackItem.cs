@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
 public ref struct NackItem : ITokenItem<NackItem>
 {
-    private const int FieldCount = LeaseReference.FieldCount + 4;
+    private const int RequiredFields = LeaseReference.FieldCount + 4;
 
     public LeaseReference Lease;
 
@@ -23,7 +23,7 @@ public ref struct NackItem : ITokenItem<NackItem>
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteStringOrNil(Error);
         writer.WriteInt64OrNil(DelayMs);
@@ -34,11 +34,12 @@ public ref struct NackItem : ITokenItem<NackItem>
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
     {
         item = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out item.Error)
             && reader.TryReadDurationOrNil(out item.DelayMs)
             && reader.TryReadBool(out item.Dead)
-            && FollowUp.TryReadAll(ref reader, out item.FollowUps);
+            && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && reader.TryEndRecord(rest);
     }
 }

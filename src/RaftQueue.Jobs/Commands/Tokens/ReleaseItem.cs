@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ]</c>.</summary>
 public ref struct ReleaseItem : ITokenItem<ReleaseItem>
 {
-    private const int FieldCount = LeaseReference.FieldCount + 1;
+    private const int RequiredFields = LeaseReference.FieldCount + 1;
 
     public LeaseReference Lease;
 
@@ -14,7 +14,7 @@ public ref struct ReleaseItem : ITokenItem<ReleaseItem>
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64OrNil(DelayMs);
     }
@@ -22,8 +22,9 @@ public ref struct ReleaseItem : ITokenItem<ReleaseItem>
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
     {
         item = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
-            && reader.TryReadDurationOrNil(out item.DelayMs);
+            && reader.TryReadDurationOrNil(out item.DelayMs)
+            && reader.TryEndRecord(rest);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct RescheduleItem : ITokenItem<RescheduleItem>
 {
-    private const int FieldCount = LeaseReference.FieldCount + 7;
+    private const int RequiredFields = LeaseReference.FieldCount + 7;
 
     public LeaseReference Lease;
 
@@ -29,7 +29,7 @@ public ref struct RescheduleItem : ITokenItem<RescheduleItem>
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64OrNil(DelayMs);
         writer.WriteInt64OrNil(RunAtMs);
@@ -42,7 +42,7 @@ public ref struct RescheduleItem : ITokenItem<RescheduleItem>
     public static bool TryRead(scoped ref MessagePackReader reader, out RescheduleItem item)
     {
         item = default;
-        return reader.TryReadArray(FieldCount)
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadDurationOrNil(out item.DelayMs)
             && reader.TryReadTimeOrNil(out item.RunAtMs)
@@ -50,6 +50,7 @@ public ref struct RescheduleItem : ITokenItem<RescheduleItem>
             && reader.TryReadPayloadOrNil(out item.PayloadKind, out item.Payload)
             && reader.TryReadStringOrNil(JobLimits.MaxContentTypeBytes, out item.ContentType)
             && reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out item.Priority)
-            && FollowUp.TryReadAll(ref reader, out item.FollowUps);
+            && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && reader.TryEndRecord(rest);
     }
 }

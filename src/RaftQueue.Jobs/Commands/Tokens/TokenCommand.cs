@@ -8,7 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 /// </summary>
 public ref struct TokenCommand
 {
-    private const int FieldCount = 2;
+    private const int RequiredFields = 2;
 
     public CommandEnvelope Envelope;
     public int Count;
@@ -16,12 +16,15 @@ public ref struct TokenCommand
     /// <summary>A reader positioned at the first item. Copy it before reading.</summary>
     public MessagePackReader Items;
 
+    /// <summary>The number of the command's fields that follow the list of items.</summary>
+    public int Rest;
+
     /// <summary>
     /// Writes the start of the command. The caller must then write <paramref name="count"/> items, one per lease token.
     /// </summary>
     public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int count)
     {
-        envelope.WriteStart(writer, FieldCount);
+        envelope.WriteStart(writer, RequiredFields);
         writer.WriteArrayHeader(count);
     }
 
@@ -31,7 +34,7 @@ public ref struct TokenCommand
     public static bool TryReadStart(ReadOnlySpan<byte> body, out TokenCommand command)
     {
         command = default;
-        return CommandEnvelope.TryReadStart(body, FieldCount, out command.Items, out command.Envelope)
+        return CommandEnvelope.TryBegin(body, RequiredFields, out command.Items, out command.Rest, out command.Envelope)
             && command.Items.TryReadArrayHeader(out command.Count)
             && command.Count <= JobLimits.MaxRowsPerCommand;
     }

@@ -46,7 +46,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
                 break;
         }
 
-        writer.WriteArrayHeader(2);
+        writer.WriteRecordHeader(2);
         writer.WriteInt64(stored.Count);
         writer.WriteArrayHeader(count);
         for (int i = 0; i < count; i++)
@@ -54,8 +54,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Writes up to <see cref="MaxShownDependents"/> jobs of this shard that depend on this job, each as <c>[ sequence, slot
-    /// ]</c>.
+    /// Writes up to <see cref="MaxShownDependents"/> jobs of this shard that depend on this job, each as a
+    /// <see cref="DependentRow"/>.
     /// </summary>
     public void WriteDependents(in MessagePackWriter writer, in JobRecord job)
     {
@@ -70,7 +70,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         writer.WriteArrayHeader(links.Count);
         foreach (DependencyLink link in links)
         {
-            writer.WriteArrayHeader(2);
+            writer.WriteRecordHeader(DependentRow.RequiredFields);
             writer.WriteUInt64(link.Dependent);
             writer.WriteInt64(link.DependentSlot);
         }
@@ -113,7 +113,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     )
     {
         bool isMet = record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
-        writer.WriteArrayHeader(DependencyRow.FieldCount);
+        writer.WriteRecordHeader(DependencyRow.RequiredFields);
         writer.WriteUInt64(record.Job.Sequence);
         writer.WriteInt64(record.Job.Slot);
         writer.WriteInt64(record.Job.Shard.Value);

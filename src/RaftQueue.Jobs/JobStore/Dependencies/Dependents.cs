@@ -163,7 +163,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         if (!_entry.NeedsResult)
             return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
-        writer.WriteArrayHeader(missing.Count);
+        writer.WriteRowsStart(missing.Count);
         foreach (int position in missing)
             writer.WriteInt64(position);
         return ResultCode.Ok;

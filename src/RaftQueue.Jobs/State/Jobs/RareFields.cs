@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.State;
 
 /// <summary>
-/// The optional job fields that few jobs have. They are stored consecutively in one blob, with nil for an absent field. The spans
-/// point into the buffer from which the fields were read.
+/// The optional job fields that few jobs have. They are stored consecutively in one blob, with nil for an absent field. Absent
+/// fields after <see cref="TimeoutMs"/> are omitted at the end. The spans point into the buffer from which the fields were read.
 /// </summary>
 internal ref struct RareFields
 {
@@ -66,26 +66,27 @@ internal ref struct RareFields
         writer.WriteStringOrNil(ContentType);
         writer.WriteStringOrNil(UniqueKey);
         writer.WriteInt64OrNil(TimeoutMs);
-        bool hasLaterFields = !Origin.IsNone || !MovedTo.IsNone || !Group.IsEmpty || !DependsOn.IsEmpty || !Limits.IsEmpty;
-        if (Schedule.IsEmpty && !hasLaterFields)
-            return;
-        writer.WriteStringOrNil(Schedule);
-        writer.WriteInt64(Schedule.IsEmpty ? 0 : ScheduledForMs);
-        if (!Schedule.IsEmpty)
+        RecordWriter record = writer.BeginTrailingFields();
+        if (record.BeginOptional(!Schedule.IsEmpty))
+        {
+            writer.WriteString(Schedule);
+            writer.WriteInt64(ScheduledForMs);
             writer.WriteUInt64(FiredAtSequence);
-        if (!hasLaterFields)
-            return;
-        Origin.Write(writer);
-        if (!Origin.IsNone)
+        }
+
+        if (record.BeginOptional(!Origin.IsNone))
+        {
+            Origin.Write(writer);
             writer.WriteBinaryOrNil(DiedIn);
-        MovedTo.Write(writer);
-        if (Group.IsEmpty && DependsOn.IsEmpty && Limits.IsEmpty)
-            return;
-        writer.WriteStringOrNil(Group);
-        if (DependsOn.IsEmpty && Limits.IsEmpty)
-            return;
-        writer.WriteBinaryOrNil(DependsOn);
-        if (!Limits.IsEmpty)
+        }
+
+        if (record.BeginOptional(!MovedTo.IsNone))
+            MovedTo.Write(writer);
+        if (record.BeginOptional(!Group.IsEmpty))
+            writer.WriteString(Group);
+        if (record.BeginOptional(!DependsOn.IsEmpty))
+            writer.WriteBinary(DependsOn);
+        if (record.BeginOptional(!Limits.IsEmpty))
             writer.WriteRaw(Limits);
     }
 
@@ -104,26 +105,24 @@ internal ref struct RareFields
             && reader.TryReadStringOrNil(out fields.UniqueKey)
             && reader.TryReadInt64OrNil(out fields.TimeoutMs)
             && (
-                reader.IsAtEnd
+                TryReadAbsent(ref reader)
                 || (
-                    reader.TryReadStringOrNil(out fields.Schedule)
+                    reader.TryReadString(out fields.Schedule)
                     && reader.TryReadInt64(out fields.ScheduledForMs)
-                    && (fields.Schedule.IsEmpty || reader.TryReadUInt64(out fields.FiredAtSequence))
+                    && reader.TryReadUInt64(out fields.FiredAtSequence)
                 )
             )
             && (
-                reader.IsAtEnd
-                || (
-                    JobReference.TryRead(ref reader, out fields.Origin)
-                    && (fields.Origin.IsNone || reader.TryReadBinaryOrNil(out fields.DiedIn))
-                    && JobReference.TryRead(ref reader, out fields.MovedTo)
-                )
+                TryReadAbsent(ref reader)
+                || (JobReference.TryRead(ref reader, out fields.Origin) && reader.TryReadBinaryOrNil(out fields.DiedIn))
             )
-            && (reader.IsAtEnd || reader.TryReadStringOrNil(out fields.Group))
-            && (reader.IsAtEnd || reader.TryReadBinaryOrNil(out fields.DependsOn))
-            && (reader.IsAtEnd || reader.TryReadRaw(out fields.Limits))
-            && reader.IsAtEnd;
-        Invariant.That(isValid, "a job's rare fields decode to the end of their blob");
+            && (TryReadAbsent(ref reader) || JobReference.TryRead(ref reader, out fields.MovedTo))
+            && (TryReadAbsent(ref reader) || reader.TryReadString(out fields.Group))
+            && (TryReadAbsent(ref reader) || reader.TryReadBinary(out fields.DependsOn))
+            && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits));
+        Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }
+
+    private static bool TryReadAbsent(scoped ref MessagePackReader reader) => reader.IsAtEnd || reader.TryReadNil();
 }

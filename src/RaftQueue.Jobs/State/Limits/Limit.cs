@@ -14,11 +14,11 @@ namespace RaftQueue.Jobs;
 /// </param>
 public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsClusterWide = false)
 {
-    private const int FieldCount = 3;
+    private const int RequiredFields = 3;
 
     public void Write(in MessagePackWriter writer)
     {
-        writer.WriteArrayHeader(FieldCount);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteInt64OrNil(Concurrency);
         if (Rate is null)
             writer.WriteNil();
@@ -33,10 +33,11 @@ public sealed record Limit(long? Concurrency, RateLimit? Rate, bool IsClusterWid
         RateLimit? rate = null;
         bool isClusterWide = false;
         bool isRead =
-            reader.TryReadArray(FieldCount) & reader.TryReadInt64OrNil(out long? concurrency)
+            reader.TryReadRecordHeader(RequiredFields, out int rest) & reader.TryReadInt64OrNil(out long? concurrency)
             && concurrency is null or >= 0
             && (reader.TryReadNil() || RateLimit.TryRead(ref reader, out rate))
-            && reader.TryReadBool(out isClusterWide);
+            && reader.TryReadBool(out isClusterWide)
+            && reader.TryEndRecord(rest);
         limit = new Limit(concurrency, rate, isClusterWide);
         return isRead;
     }

@@ -12,6 +12,7 @@ namespace RaftQueue.Jobs.State;
 internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs)
 {
     private const byte Wildcard = (byte)'*';
+    private const int RequiredFields = 2;
 
     // each record references a blob: [ name, limit ]
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, sizeof(ulong));
@@ -29,7 +30,10 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
             byte[] encoded = new byte[blobs.Length(_slab.Read<BlobRef>(slot))];
             blobs.Read(_slab.Read<BlobRef>(slot), encoded);
             var reader = new MessagePackReader(encoded);
-            bool isRead = reader.TryReadString(out ReadOnlySpan<byte> name) & Limit.TryRead(ref reader, out Limit limit);
+            bool isRead =
+                reader.TryReadRecordHeader(RequiredFields, out _)
+                & reader.TryReadString(out ReadOnlySpan<byte> name)
+                & Limit.TryRead(ref reader, out Limit limit);
             Invariant.That(isRead, "a stored limit can be decoded");
             _byName.Add(name.ToArray(), new Setting(slot, limit));
         }
@@ -70,6 +74,7 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
         Remove(name);
         using var encoded = new PooledBuffer();
         var writer = new MessagePackWriter(encoded);
+        writer.WriteRecordHeader(RequiredFields);
         writer.WriteString(name);
         limit.Write(writer);
         long slot = _slab.Allocate();

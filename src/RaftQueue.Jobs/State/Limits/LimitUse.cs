@@ -10,6 +10,9 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct LimitUse
 {
+    /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
+    public const int StoredBytes = 176;
+
     public BlobRef Name;
 
     /// <summary>

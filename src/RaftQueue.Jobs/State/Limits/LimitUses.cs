@@ -10,7 +10,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 {
     private static readonly byte[] NoStarts = new byte[Unsafe.SizeOf<StartHistory>()];
 
-    private readonly RecordSlab _slab = new(state.Pages, PageNumber.Root, header, Unsafe.SizeOf<LimitUse>());
+    private readonly RecordSlab _slab = new(state.Pages, PageNumber.Root, header, LimitUse.StoredBytes);
 
     // The index has three kinds of entries. (limit, 0, slot) locates the limit's usage record. (limit, queue page, flag) marks a
     // queue whose jobs are waiting for the limit; the flag is 1 if the whole queue waits and 0 if only some of its wait lists do.

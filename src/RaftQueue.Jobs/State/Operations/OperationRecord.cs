@@ -9,6 +9,9 @@ internal struct OperationRecord
 {
     public const int RecordSize = 116;
 
+    /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
+    public const int StoredBytes = 136;
+
     public ulong Number;
 
     /// <summary>The sequence of the newest job when the operation was accepted. Later jobs are not affected.</summary>
@@ -38,7 +41,7 @@ internal struct OperationRecord
     public UInt48 RetainUntil;
 
     /// <summary>
-    /// The target queue of a move (nil for other actions), followed by an encoded <see cref="JobFilter"/>. Freed when the
+    /// The record <c>[ target|nil, filter ]</c>, with the target queue of a move and a <see cref="JobFilter"/>. Freed when the
     /// operation ends.
     /// </summary>
     public BlobRef Arguments;

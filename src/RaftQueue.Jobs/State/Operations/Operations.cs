@@ -34,7 +34,7 @@ internal sealed class Operations
         Invariant.That(Unsafe.SizeOf<OperationRecord>() == OperationRecord.RecordSize, "OperationRecord has its declared size");
         _state = state;
         _header = header;
-        _slab = new RecordSlab(state.Pages, PageNumber.Root, header, OperationRecord.RecordSize);
+        _slab = new RecordSlab(state.Pages, PageNumber.Root, header, OperationRecord.StoredBytes);
         long slot;
         using (PageHandle root = state.Pages.Pin(PageNumber.Root, PageIntent.Read))
         {

@@ -10,6 +10,8 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class RunningOperation
 {
+    public const int RequiredArguments = 2;
+
     private readonly byte[] _filter;
 
     public OperationRecord Record;
@@ -20,11 +22,12 @@ internal sealed class RunningOperation
     public RunningOperation(PageStore pages, long slot, in OperationRecord record, ReadOnlySpan<byte> arguments)
     {
         var reader = new MessagePackReader(arguments);
-        Invariant.That(
-            reader.TryReadStringOrNil(out ReadOnlySpan<byte> target),
-            "the target of an accepted operation can be decoded"
-        );
-        _filter = arguments[reader.Position..].ToArray();
+        bool isRead =
+            reader.TryReadRecordHeader(RequiredArguments, out _)
+            & reader.TryReadStringOrNil(out ReadOnlySpan<byte> target)
+            & reader.TryReadRaw(out ReadOnlySpan<byte> filter);
+        Invariant.That(isRead, "the arguments of an accepted operation can be decoded");
+        _filter = filter.ToArray();
         Slot = slot;
         Record = record;
         Target = target.ToArray();

@@ -54,7 +54,7 @@ public static class JobReplies
     public static bool TryWriteBatch(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out bool anyCreated)
     {
         anyCreated = false;
-        if (!body.TryReadArrayHeader(out int count))
+        if (!CommandResultReader.TryOpenRows(ref body, out int count))
             return false;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
@@ -79,7 +79,7 @@ public static class JobReplies
     /// <summary>Writes the <c>jobs</c> member of the response to a lease request that was granted jobs.</summary>
     public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
     {
-        if (!body.TryReadArrayHeader(out int count))
+        if (!CommandResultReader.TryOpenRows(ref body, out int count))
             return false;
         reply.BeginArray("jobs"u8);
         for (int i = 0; i < count; i++)
@@ -335,7 +335,13 @@ public static class JobReplies
     public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first)
     {
         var reader = new MessagePackReader(page);
-        if (!(reader.TryReadArrayHeader(out _) & reader.TryReadInt32(out int total) & reader.TryReadArrayHeader(out int count)))
+        if (
+            !(
+                reader.TryReadRecordHeader(2, out _)
+                & reader.TryReadInt32(out int total)
+                & reader.TryReadArrayHeader(out int count)
+            )
+        )
             return false;
         reply.BeginObject();
         if (!TryWriteDependencies(reply, reader, count))
@@ -392,9 +398,9 @@ public static class JobReplies
         MessagePackReader rows = job.Dependents;
         for (int i = 0; i < job.DependentCount; i++)
         {
-            if (!(rows.TryReadArrayHeader(out _) & rows.TryReadUInt64(out ulong sequence) & rows.TryReadInt64(out long slot)))
+            if (!DependentRow.TryRead(ref rows, out DependentRow row))
                 return false;
-            new JobId(sequence, shard, slot).Format(text);
+            new JobId(row.Sequence, shard, row.Slot).Format(text);
             reply.Value(text);
         }
 

@@ -1,0 +1,154 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using static RaftQueue.Jobs.Tests.Formats.FormatScenario;
+using static RaftQueue.Jobs.Tests.Formats.UnknownFields;
+
+namespace RaftQueue.Jobs.Tests.Formats;
+
+/// <summary>A command for a <see cref="FormatScenario"/> that uses all of its nested records.</summary>
+/// <param name="Body">The encoded command.</param>
+/// <param name="Lists">The paths of the lists in the command (see <see cref="Variants"/>).</param>
+internal sealed record CommandSample(byte[] Body, params string[] Lists)
+{
+    private static readonly (int, int) s_key = (1, 1);
+    private static readonly string[] s_rows = ["/3/0"];
+    private static readonly ModelFollowUp[] s_followUps = [new(Other, Rich), new(Other, new PlainJob { Priority = 3 })];
+
+    /// <summary>The paths of the lists in the result.</summary>
+    public string[] ResultLists { get; private init; } = [];
+
+    public ResultCode Code { get; private init; } = ResultCode.Ok;
+
+    public bool IsSingle { get; private init; }
+
+    /// <summary>Returns the samples of a command type, or none if the type is missing from this table.</summary>
+    public static CommandSample[] Of(CommandType type, FormatScenario state) =>
+        [.. OnJobs(type, state), .. OnResources(type, state), .. BetweenShards(type, state)];
+
+    private static CommandSample[] OnJobs(CommandType type, FormatScenario state)
+    {
+        List<LeaseToken> tokens = state.Tokens;
+        PlainJob dependent = new() { DependsOn = [new Dependency { EarlierJob = 0 }, On(state.Parent)], RunsAfterFailure = true };
+        PlainJob conflict = new() { Key = "taken", OnConflict = ConflictChoice.Reject };
+        PlainJob dead = Rich with { Key = null, IsDead = true, Error = "failed" };
+        return type switch
+        {
+            CommandType.Enqueue =>
+            [
+                new(Bodies.Enqueue(Work, single: true, [Rich], s_key), "/3") { IsSingle = true },
+                Rows(Bodies.Enqueue(Work, single: false, [Rich, dependent, dead, new()]), "/3"),
+                Rows(Bodies.Enqueue(Work, single: false, [conflict, conflict]), "/3") with
+                {
+                    Code = ResultCode.UniqueConflict,
+                },
+            ],
+            CommandType.Lease => [Rows(Bodies.Lease([Work, Other], maxJobs: 2, worker: "w", idempotency: s_key))],
+            CommandType.Ack =>
+            [
+                Rows(Bodies.Ack(tokens, "1", s_key, s_followUps), "/1", "/1/*/4"),
+                Rows(Bodies.Ack(tokens, followUps: [new(Work, conflict)]), "/1", "/1/*/4"),
+            ],
+            CommandType.Nack => [Rows(Bodies.Nack(tokens, "e", 5, followUps: s_followUps), "/1", "/1/*/6")],
+            CommandType.Extend => [Rows(Bodies.Extend(tokens, 5_000, "1"), "/1")],
+            CommandType.Release or CommandType.Revoke => [Rows(Bodies.Release(tokens), "/1")],
+            CommandType.Reschedule => [Rows(Bodies.Reschedule(tokens, 5, payload: "2", followUps: s_followUps), "/1", "/1/*/9")],
+            CommandType.Cancel => [new(Bodies.CancelOrRetry(state.Child, idempotency: s_key))],
+            CommandType.Retry => [new(Bodies.CancelOrRetry(state.Dead))],
+            CommandType.Change => [new(Bodies.Change(state.Parent, ChangedFields.All, new PlainJob { Tags = ["x"] }))],
+            _ => [],
+        };
+    }
+
+    private static CommandSample[] OnResources(CommandType type, FormatScenario state)
+    {
+        var filter = new ModelFilter
+        {
+            Queue = Work,
+            Tags = ["a"],
+            Group = "g",
+        };
+        var patch = new SettingsPatch { KeepFinished = (true, 5) };
+        return type switch
+        {
+            CommandType.Settings => [new(Bodies.Settings(Settings with { MaxQueues = 77 }))],
+            CommandType.Tick => [new(Bodies.Tick(400))],
+            CommandType.Checkpoint => [new(Bodies.Empty())],
+            CommandType.PutQueue => [new(Bodies.PutQueue(Held, false, patch.Write)) { ResultLists = ["/3/1/9"] }],
+            CommandType.Pause or CommandType.Resume => [new(Bodies.Operation(Held)) { ResultLists = ["/3/1/9"] }],
+            CommandType.DeleteQueue => [new(Bodies.DeleteQueue(Work, force: true))],
+            CommandType.Purge or CommandType.Redrive => [new(Bodies.Operation(Work, s_key))],
+            CommandType.Bulk =>
+            [
+                new(Bodies.Bulk(BulkAction.Cancel, filter)),
+                new(Bodies.Bulk(BulkAction.Move, filter, to: Other)),
+            ],
+            CommandType.StopMove => [new(Bodies.StopMove(state.Move.Number))],
+            CommandType.PutLimit =>
+            [
+                new(Bodies.PutLimit("open", new Limit(3, new RateLimit(10, 1000, 2)))),
+                new(Bodies.PutLimit("closed", null)),
+            ],
+            CommandType.PutSchedule =>
+            [
+                new(Bodies.PutSchedule("t", new PlainSchedule { EveryMs = 2000, Job = Rich })) { ResultLists = ["/3/1/5"] },
+            ],
+            CommandType.PauseSchedule or CommandType.ResumeSchedule => [new(Bodies.Schedule("s")) { ResultLists = ["/3/5"] }],
+            CommandType.DeleteSchedule or CommandType.RunSchedule => [new(Bodies.Schedule("s", s_key))],
+            CommandType.ScheduleTimes => [new(NextTimes(state), "/0", "/0/*/3")],
+            _ => [],
+        };
+    }
+
+    private static CommandSample[] BetweenShards(CommandType type, FormatScenario state)
+    {
+        Assert.True(AwaitCommand.TryRead(state.Awaiting.Body, out AwaitCommand awaiting));
+        Assert.True(awaiting.TryNext(out Dependency remote));
+        Dependency[] awaited = [On(state.Parent) with { Number = 8 }, On(state.Dead) with { Number = 9 }];
+        byte[] job = Command.Encode(Rich.Write);
+        byte[] origin = Pack(5, 1, 5, "there");
+        byte[] yes = Command.Encode((in MessagePackWriter writer) => writer.WriteBool(true));
+        return type switch
+        {
+            CommandType.DeadLetter => [new(Bodies.DeadLetter(Other, Rich, s_key), "/1/4")],
+            CommandType.MovedJob => [new(Message(Pack(Other, origin, job, yes)))],
+            CommandType.FollowUps => [new(Message(Pack(ModelFollowUp.Encode(s_followUps))), "/1/0")],
+            CommandType.LimitPermits => [new(Message(Pack("open", 1, null, 2, 0, 0, 0)))],
+            CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key), "/1/1")],
+            CommandType.DependencyChanged =>
+            [
+                new(Bodies.DependencyChanged(remote.Number, 1, DependencyStatus.Failed, false, null)),
+            ],
+            CommandType.HoldDependencies =>
+            [
+                Rows(Bodies.HoldDependencies(state.Parent, state.Dead with { Sequence = 999 }), "/1/1"),
+            ],
+            CommandType.Delivered => [new(Bodies.Delivered(state.Awaiting.From, new JobId(1, new ShardId(1), 1)))],
+            CommandType.PauseDelivery => [new(DeliveryPauseTests.Pause(holder: 1, durationMs: 100))],
+            _ => [],
+        };
+    }
+
+    private static CommandSample Rows(byte[] body, params string[] lists) => new(body, lists) { ResultLists = s_rows };
+
+    private static byte[] NextTimes(FormatScenario state)
+    {
+        ScheduleTiming timing = Assert.Single(state.Shard.Store.AwaitingTimes());
+        return Bodies.ScheduleTimes("s", timing.Number, timing.AfterMs, timing.AfterMs + 1000, timing.AfterMs + 2000);
+    }
+
+    private static byte[] Message(byte[] content) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                CommandEnvelope envelope = Receipts.KeyOf(7, new ShardId(1));
+                envelope.PreviousMessage = 3;
+                envelope.WriteStart(writer, 2);
+                writer.WriteRaw(content);
+            }
+        );
+}

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. An item applies only if
-/// <see cref="Number"/> is the current version of the schedule's timing and the stored run times end exactly at
+/// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. An item applies
+/// only if <see cref="Number"/> is the current version of the schedule's timing and the stored run times end exactly at
 /// <see cref="AfterMs"/>, so a duplicate or outdated item has no effect.
 /// </summary>
 public ref struct ScheduleTimesItem

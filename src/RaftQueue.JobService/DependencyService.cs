@@ -53,7 +53,7 @@ public sealed class DependencyService(Node node)
     {
         bool isRead =
             CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-            & CommandResultReader.TryOpenRows(ref result.Body, out int count);
+            & result.Body.TryOpenRows(out int count);
         int[] positions = new int[count];
         for (int i = 0; i < count; i++)
             isRead &= result.Body.TryReadInt32(out positions[i]);

@@ -71,13 +71,6 @@ internal static class MessagePackJobExtensions
         writer.WriteInt64(retry.JitterPpm);
     }
 
-    /// <summary>Starts a result body that consists of <paramref name="count"/> rows: <c>[ [ row, … ] ]</c>.</summary>
-    public static void WriteRowsStart(this in MessagePackWriter writer, int count)
-    {
-        writer.WriteRecordHeader(1);
-        writer.WriteArrayHeader(count);
-    }
-
     /// <summary>Returns false for a value that the enum does not define.</summary>
     public static bool TryReadEnum<T>(this scoped ref MessagePackReader reader, out T value)
         where T : struct, Enum

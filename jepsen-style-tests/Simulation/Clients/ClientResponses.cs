@@ -63,7 +63,7 @@ internal static class ClientResponses
                 RecordRows(operation, ref body);
                 break;
             case OperationKind.Extend:
-                Require.Readable(CommandResultReader.TryOpenRows(ref body, out _));
+                Require.Readable(body.TryOpenRows(out _));
                 Require.Readable(ExtendRow.TryRead(ref body, out ExtendRow extended));
                 operation.Status = extended.Status;
                 operation.ExpiresAtMs = extended.ExpiresAtMs;
@@ -85,7 +85,7 @@ internal static class ClientResponses
                 };
                 break;
             default:
-                Require.Readable(CommandResultReader.TryOpenRows(ref body, out _));
+                Require.Readable(body.TryOpenRows(out _));
                 Require.Readable(TokenRow.TryRead(ref body, out TokenRow row));
                 operation.Status = row.Status;
                 break;
@@ -161,7 +161,7 @@ internal static class ClientResponses
 
     private static void RecordRows(Operation operation, ref MessagePackReader body)
     {
-        Require.Readable(CommandResultReader.TryOpenRows(ref body, out int count) && count == operation.Rows.Count);
+        Require.Readable(body.TryOpenRows(out int count) && count == operation.Rows.Count);
         foreach (Operation row in operation.Rows)
         {
             if (operation.Kind == OperationKind.Extend)
@@ -185,7 +185,7 @@ internal static class ClientResponses
             return;
         }
 
-        Require.Readable(CommandResultReader.TryOpenRows(ref body, out int count) && count == operation.Jobs.Count);
+        Require.Readable(body.TryOpenRows(out int count) && count == operation.Jobs.Count);
         foreach (RequestedJob asked in operation.Jobs)
         {
             Require.Readable(EnqueueRow.TryRead(ref body, out EnqueueRow row));
@@ -203,7 +203,7 @@ internal static class ClientResponses
     private static List<Grant> Grants(ShardId shard, MessagePackReader body)
     {
         var grants = new List<Grant>();
-        Require.Readable(CommandResultReader.TryOpenRows(ref body, out int count));
+        Require.Readable(body.TryOpenRows(out int count));
         for (int i = 0; i < count; i++)
         {
             Require.Readable(GrantView.TryRead(ref body, out GrantView grant));

@@ -80,7 +80,7 @@ internal static class TestCommands
     {
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         MessagePackReader body = result.Body;
-        Require.Readable(CommandResultReader.TryOpenRows(ref body, out _));
+        Require.Readable(body.TryOpenRows(out _));
         Require.Readable(TokenRow.TryRead(ref body, out TokenRow row));
         return row.Status;
     }
@@ -92,7 +92,7 @@ internal static class TestCommands
             return grants;
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         MessagePackReader body = result.Body;
-        Require.Readable(CommandResultReader.TryOpenRows(ref body, out int count));
+        Require.Readable(body.TryOpenRows(out int count));
         for (int i = 0; i < count; i++)
         {
             Require.Readable(GrantView.TryRead(ref body, out GrantView grant));

@@ -75,7 +75,7 @@ internal static class FetchHandler
     private static FetchedJob Read(LeaseOutcome outcome)
     {
         MessagePackReader grants = outcome.OpenGrants();
-        bool isRead = CommandResultReader.TryOpenRows(ref grants, out _) & GrantView.TryRead(ref grants, out GrantView grant);
+        bool isRead = grants.TryOpenRows(out _) & GrantView.TryRead(ref grants, out GrantView grant);
         Invariant.That(isRead, "the result of a lease can be read");
         return FetchedJob.Read(outcome.Leased.Shard, grant);
     }

@@ -82,9 +82,7 @@ public sealed class TokenResults
         CommandResultReader result = default;
         if (shared is null)
         {
-            bool isRead =
-                CommandResultReader.TryRead(outcome.Result.Span, out result)
-                && CommandResultReader.TryOpenRows(ref result.Body, out _);
+            bool isRead = CommandResultReader.TryRead(outcome.Result.Span, out result) && result.Body.TryOpenRows(out _);
             Invariant.That(isRead, "the result of a token command can be read");
         }
 

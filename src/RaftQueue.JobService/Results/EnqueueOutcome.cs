@@ -15,7 +15,7 @@ public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSing
 
     /// <summary>
     /// Returns a reader that is positioned at the <see cref="SingleEnqueueView"/> of a single job, or at the body that
-    /// holds a batch's <see cref="EnqueueRow"/>s (see <see cref="CommandResultReader.TryOpenRows"/>).
+    /// holds a batch's <see cref="EnqueueRow"/>s (see <see cref="ResultRows"/>).
     /// </summary>
     public MessagePackReader OpenJobs() => CommandOutcomes.BodyOf(Outcome);
 
@@ -23,7 +23,7 @@ public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSing
     public JobId[] ReadIds()
     {
         MessagePackReader body = OpenJobs();
-        bool isRead = CommandResultReader.TryOpenRows(ref body, out int count);
+        bool isRead = body.TryOpenRows(out int count);
         var ids = new JobId[count];
         for (int i = 0; i < count && isRead; i++)
         {
@@ -44,7 +44,7 @@ public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSing
         var jobs = new List<(int Job, JobId? Other)>();
         if (
             !CommandResultReader.TryRead(Outcome.Result.Span, out CommandResultReader result)
-            || !CommandResultReader.TryOpenRows(ref result.Body, out int count)
+            || !result.Body.TryOpenRows(out int count)
         )
             return jobs;
         for (int i = 0; i < count && RejectionRow.TryRead(ref result.Body, out RejectionRow row); i++)

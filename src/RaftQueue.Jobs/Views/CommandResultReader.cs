@@ -40,11 +40,4 @@ public ref struct CommandResultReader
         result.Body = reader;
         return true;
     }
-
-    /// <summary>Moves from the start of a body that consists of rows, <c>[ [ row, … ] ]</c>, to its first row.</summary>
-    public static bool TryOpenRows(scoped ref MessagePackReader body, out int count)
-    {
-        count = 0;
-        return body.TryReadRecordHeader(1, out _) && body.TryReadArrayHeader(out count);
-    }
 }

@@ -13,7 +13,7 @@ internal static class RevokeBody
         if (!CommandResultReader.TryRead(result, out CommandResultReader reader))
             return null;
         MessagePackReader body = reader.Body;
-        if (!CommandResultReader.TryOpenRows(ref body, out int count) || count == 0)
+        if (!body.TryOpenRows(out int count) || count == 0)
             return null;
         using var buffer = new PooledBuffer(64 * count + 64);
         var writer = new MessagePackWriter(buffer);

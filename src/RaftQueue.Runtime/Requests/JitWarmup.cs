@@ -101,7 +101,7 @@ internal static class JitWarmup
         CommandResult result = output.Results[0];
         bool readable = CommandResultReader.TryRead(output.Encoded(result), out CommandResultReader reader);
         MessagePackReader body = reader.Body;
-        readable &= CommandResultReader.TryOpenRows(ref body, out int count);
+        readable &= body.TryOpenRows(out int count);
         for (int i = 0; readable && i < count; i++)
         {
             readable = GrantView.TryRead(ref body, out GrantView grant);

@@ -131,7 +131,7 @@ internal static class Receiving
     private static ReceivedMessage[] Read(LeaseOutcome outcome)
     {
         MessagePackReader grants = outcome.OpenGrants();
-        bool isRead = CommandResultReader.TryOpenRows(ref grants, out int count);
+        bool isRead = grants.TryOpenRows(out int count);
         var messages = new ReceivedMessage[count];
         for (int i = 0; i < count && isRead; i++)
         {

@@ -106,7 +106,7 @@ public sealed class UndeliveredLeaseTests
         Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (leased.Kind, leased.Code));
         Assert.True(CommandResultReader.TryRead(leased.Result.Span, out CommandResultReader result));
         MessagePackReader body = result.Body;
-        Assert.True(CommandResultReader.TryOpenRows(ref body, out _));
+        Assert.True(body.TryOpenRows(out _));
         Assert.True(GrantView.TryRead(ref body, out GrantView grant));
         return grant.Job.Attempt;
     }

@@ -84,7 +84,7 @@ public sealed class ScheduleTests
         var times = new List<long>();
         CommandOutcome lease = _cluster.Await(_cluster.LeaseAsync(_cluster.AwaitLeader(), "a", 1_000, waitMs: 0), "all jobs");
         Assert.True(CommandResultReader.TryRead(lease.Result.Span, out CommandResultReader result));
-        Assert.True(CommandResultReader.TryOpenRows(ref result.Body, out int count));
+        Assert.True(result.Body.TryOpenRows(out int count));
         for (int i = 0; i < count; i++)
         {
             Assert.True(GrantView.TryRead(ref result.Body, out GrantView grant));

@@ -61,7 +61,8 @@ public sealed class OutcomesTests
     [Fact]
     public void TokensOfShardsWithDifferentOutcomesHaveTheirOwnStatus()
     {
-        CommandOutcome ok = Decided(First, ResultCode.Ok, Pack.Array(Pack.Array(Pack.Integer(0)), Pack.Array(Pack.Integer(1))));
+        byte[] rows = Pack.Array(Pack.Array(Pack.Integer(0)), Pack.Array(Pack.Integer(1)));
+        CommandOutcome ok = Decided(First, ResultCode.Ok, Pack.Array(rows));
         Assert.Equal("ok,not_applied,lease_lost", Statuses(ok, CommandOutcome.NotApplied(Second, NotAppliedReason.NoLeader)));
         Assert.Equal("ok,unknown,lease_lost", Statuses(ok, CommandOutcome.Unknown(Second)));
         Assert.Equal("ok,invalid,lease_lost", Statuses(ok, Decided(Second, ResultCode.IdempotencyConflict, Pack.Nil)));

@@ -98,7 +98,7 @@ internal sealed class JobWorkload : IDisposable
         _leases.Clear();
         Invariant.That(
             CommandResultReader.TryRead(_output.Encoded(_output.Results[0]), out CommandResultReader result)
-                && CommandResultReader.TryOpenRows(ref result.Body, out int count)
+                && result.Body.TryOpenRows(out int count)
                 && count > 0,
             "jobs are leased"
         );

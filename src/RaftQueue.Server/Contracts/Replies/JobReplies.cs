@@ -54,7 +54,7 @@ public static class JobReplies
     public static bool TryWriteBatch(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, out bool anyCreated)
     {
         anyCreated = false;
-        if (!CommandResultReader.TryOpenRows(ref body, out int count))
+        if (!body.TryOpenRows(out int count))
             return false;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
@@ -79,7 +79,7 @@ public static class JobReplies
     /// <summary>Writes the <c>jobs</c> member of the response to a lease request that was granted jobs.</summary>
     public static bool TryWriteGrants(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
     {
-        if (!CommandResultReader.TryOpenRows(ref body, out int count))
+        if (!body.TryOpenRows(out int count))
             return false;
         reply.BeginArray("jobs"u8);
         for (int i = 0; i < count; i++)

@@ -142,7 +142,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             200,
             (ReplyWriter reply, scoped ref MessagePackReader body) =>
             {
-                if (!CommandResultReader.TryOpenRows(ref body, out int count))
+                if (!body.TryOpenRows(out int count))
                     return false;
                 reply.BeginObject();
                 reply.BeginArray("results"u8);

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -163,7 +164,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         if (!_entry.NeedsResult)
             return ResultCode.Ok;
         var writer = new MessagePackWriter(_entry.Reply);
-        writer.WriteArrayHeader(missing.Count);
+        writer.WriteRowsStart(missing.Count);
         foreach (int position in missing)
             writer.WriteInt64(position);
         return ResultCode.Ok;

@@ -22,7 +22,15 @@ internal sealed class ShardLogBuilder
 
     /// <summary>Returns an entry without commands. It sets the cluster version, so it can be the first of a log.</summary>
     public static LogEntry Empty(long term, long index) =>
-        LogEntry.Seal(default, new Term(term), new LogIndex(index), 1_000 * index, new byte[EntryHeader.Size], 0, ClusterVersions.Newest);
+        LogEntry.Seal(
+            default,
+            new Term(term),
+            new LogIndex(index),
+            1_000 * index,
+            new byte[EntryHeader.Size],
+            0,
+            ClusterVersions.Newest
+        );
 
     /// <summary>Appends an enqueue of one job to queue q and returns its index.</summary>
     public int Enqueue(string payload, string mark)

@@ -39,7 +39,8 @@ public sealed partial class RaftQueueClient
     public async Task<int> UpgradeClusterAsync(CancellationToken cancellationToken = default)
     {
         var request = new ApiRequest(HttpMethod.Post, "v1/cluster/upgrade");
-        UpgradeReply reply = await _api.SendAsync(request, ClientJson.Default.UpgradeReply, cancellationToken).ConfigureAwait(false);
+        UpgradeReply reply = await _api.SendAsync(request, ClientJson.Default.UpgradeReply, cancellationToken)
+            .ConfigureAwait(false);
         return reply.ClusterVersion;
     }
 

@@ -72,11 +72,26 @@ public sealed class HandshakeTests
     [Theory]
     [InlineData(1, 1, null)]
     [InlineData(2, 3, null)]
-    [InlineData(3, 4, "this node runs RaftQueue 1.1.0 with cluster versions 1 and 2, " + "but node 2 runs RaftQueue 9.0.0 with cluster versions 3 and 4")]
+    [InlineData(
+        3,
+        4,
+        "this node runs RaftQueue 1.1.0 with cluster versions 1 and 2, "
+            + "but node 2 runs RaftQueue 9.0.0 with cluster versions 3 and 4"
+    )]
     public void ReleasesConnectIfTheyShareAClusterVersion(byte min, byte max, string? refusal)
     {
-        Handshake one = TestNode.HandshakeOf(1, 2) with { MinClusterVersion = 1, MaxClusterVersion = 2, ReleaseVersion = "1.1.0" };
-        Handshake two = TestNode.HandshakeOf(2, 1) with { MinClusterVersion = min, MaxClusterVersion = max, ReleaseVersion = "9.0.0" };
+        Handshake one = TestNode.HandshakeOf(1, 2) with
+        {
+            MinClusterVersion = 1,
+            MaxClusterVersion = 2,
+            ReleaseVersion = "1.1.0",
+        };
+        Handshake two = TestNode.HandshakeOf(2, 1) with
+        {
+            MinClusterVersion = min,
+            MaxClusterVersion = max,
+            ReleaseVersion = "9.0.0",
+        };
         Assert.Equal(refusal, Handshake.Compare(one, two));
         Assert.Equal(refusal is null, Handshake.Compare(two, one) is null);
     }

@@ -82,7 +82,14 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
             NewJob job = NewJob.Of(order) with { Tags = ["order"] };
             try
             {
-                EnqueuedJob payment = await _client.EnqueueAsync("payments", job with { Limits = ["bank"], Unique = new($"{order}") });
+                EnqueuedJob payment = await _client.EnqueueAsync(
+                    "payments",
+                    job with
+                    {
+                        Limits = ["bank"],
+                        Unique = new($"{order}"),
+                    }
+                );
                 await _client.EnqueueAsync("shipments", job with { DependsOn = [payment.Id], Group = $"{order % 5}" });
                 await _client.EnqueueAsync("notices", job with { Delay = TimeSpan.FromMilliseconds(100) });
                 // Waiting for the payment keeps the backlog small on a slow machine.

@@ -22,8 +22,14 @@ internal sealed class RollingUpgrade : IDisposable
     public RollingUpgrade(string previous, string current, string directory, Checks checks)
     {
         (_previous, _current, _checks) = (previous, current, checks);
-        NodeEndpoints[] endpoints = [.. Enumerable.Range(Port, 3).Select(port => new NodeEndpoints("127.0.0.1", port, port + 1000))];
-        _nodes = [.. Enumerable.Range(1, 3).Select(id => new ReleaseNode(directory, id, endpoints, Shards) { Program = previous })];
+        NodeEndpoints[] endpoints =
+        [
+            .. Enumerable.Range(Port, 3).Select(port => new NodeEndpoints("127.0.0.1", port, port + 1000)),
+        ];
+        _nodes =
+        [
+            .. Enumerable.Range(1, 3).Select(id => new ReleaseNode(directory, id, endpoints, Shards) { Program = previous }),
+        ];
         _cluster = new Cluster(_nodes);
         _orders = new Orders([.. _nodes.Select(node => node.Address)]);
         _clients = [.. _nodes.Select(node => new RaftQueueClient(node.Address))];
@@ -55,7 +61,10 @@ internal sealed class RollingUpgrade : IDisposable
         _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.Newest);
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.Newest);
-        _checks.That("no node failed", _nodes.All(node => node.IsRunning && !Log(node).Contains("raftqueue: ", StringComparison.Ordinal)));
+        _checks.That(
+            "no node failed",
+            _nodes.All(node => node.IsRunning && !Log(node).Contains("raftqueue: ", StringComparison.Ordinal))
+        );
 
         ExpectRejectedRollback(3);
         await StepAsync("node 3 runs this release again", leader: 3);
@@ -130,7 +139,9 @@ internal sealed class RollingUpgrade : IDisposable
             foreach (RaftQueueClient other in _clients.Skip(1))
             {
                 string? hash = null;
-                await Wait.UntilAsync(async () => (hash = await HashAtAsync(other, shard.Id, shard.StateHash!.Index)) is not null);
+                await Wait.UntilAsync(async () =>
+                    (hash = await HashAtAsync(other, shard.Id, shard.StateHash!.Index)) is not null
+                );
                 if (hash != shard.StateHash!.Hash)
                     return false;
             }
@@ -150,7 +161,11 @@ internal sealed class RollingUpgrade : IDisposable
     private async Task ExpectVersionAsync(string name, int version)
     {
         ClusterInfo[] views = await Task.WhenAll(_clients.Select(client => client.GetClusterAsync()));
-        _checks.That(name, views.All(view => view.ClusterVersion == version), string.Join(", ", views.Select(view => view.ClusterVersion)));
+        _checks.That(
+            name,
+            views.All(view => view.ClusterVersion == version),
+            string.Join(", ", views.Select(view => view.ClusterVersion))
+        );
     }
 
     private async Task ExpectRejectedUpgradeAsync(int via, int[] blockedBy)
@@ -165,7 +180,9 @@ internal sealed class RollingUpgrade : IDisposable
             response = $"{exception.Code}: {exception.Message}";
         }
 
-        IEnumerable<int> named = Enumerable.Range(1, 3).Where(id => response.Contains($"node {id} runs", StringComparison.Ordinal));
+        IEnumerable<int> named = Enumerable
+            .Range(1, 3)
+            .Where(id => response.Contains($"node {id} runs", StringComparison.Ordinal));
         _checks.That(
             $"node {via} rejects the upgrade because of node {string.Join(" and ", blockedBy)}",
             response.StartsWith("wrong_state", StringComparison.Ordinal) && named.SequenceEqual(blockedBy),

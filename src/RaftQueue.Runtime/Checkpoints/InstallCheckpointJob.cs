@@ -73,7 +73,11 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
         CheckpointManifest.TryAdd(files, apply.Shard, _installer.Info!);
         CheckpointFile file = files[apply.Shard];
         files.Repaired(apply.Shard);
-        (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(file, files.StoreOptions(apply.Shard), files.MaxClusterVersion);
+        (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(
+            file,
+            files.StoreOptions(apply.Shard),
+            files.MaxClusterVersion
+        );
         node.Log.Info($"shard {apply.Shard}: checkpoint at index {loaded.Index} installed, {file.Pages} pages");
         // Keep the shard's checkpoint file locked, so that no other checkpoint starts until the apply loop has switched to the
         // new state.

@@ -34,7 +34,14 @@ internal sealed record OpenedDirectory(
             directoryLock?.Dispose();
             if (exception is NodeIdentityMismatchException)
                 throw new NodeStartException(exception.Message, exception);
-            if (exception is DirectoryInUseException or DiskException or StorageCorruptedException or UnsupportedFormatException or UnsupportedVersionException)
+            if (
+                exception
+                is DirectoryInUseException
+                    or DiskException
+                    or StorageCorruptedException
+                    or UnsupportedFormatException
+                    or UnsupportedVersionException
+            )
                 throw new NodeStartException($"DataDirectory '{path}' cannot be used: {exception.Message}", exception);
             throw;
         }

@@ -55,7 +55,11 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     }
 
     /// <summary>Loads the state and metadata of a file's newest checkpoint. Only a few pages are read.</summary>
-    public static (ShardState State, CheckpointInfo Info) Load(CheckpointFile file, PageStoreOptions options, byte maxClusterVersion)
+    public static (ShardState State, CheckpointInfo Info) Load(
+        CheckpointFile file,
+        PageStoreOptions options,
+        byte maxClusterVersion
+    )
     {
         PageStore pages = file.Load(options);
         CheckpointInfo info = file.Newest!;

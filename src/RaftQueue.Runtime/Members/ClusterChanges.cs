@@ -66,7 +66,11 @@ internal sealed class ClusterChanges(NodeShared node)
             return;
         ClusterChangeResult result = ClusterChangeStep.Execute(
             shard,
-            change with { Peer = address, Http = http },
+            change with
+            {
+                Peer = address,
+                Http = http,
+            },
             nowMicroseconds
         );
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
@@ -116,7 +120,14 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         ClusterChange change = pending.Change;
         using var buffer = new PooledBuffer();
-        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, (ulong)change.Node.Value, change.ClusterVersion);
+        NodeMessageCodec.Write(
+            buffer,
+            NodeMessageKind.Change,
+            pending.Number,
+            (ulong)change.Kind,
+            (ulong)change.Node.Value,
+            change.ClusterVersion
+        );
         buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
         NodeMessageCodec.EndData(buffer);
         node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);

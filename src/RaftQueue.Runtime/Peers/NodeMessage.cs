@@ -85,7 +85,10 @@ internal static class NodeMessage
     {
         switch (kind, numbers)
         {
-            case (NodeMessageKind.Change, [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, <= byte.MaxValue and var version, ..]):
+            case (
+                NodeMessageKind.Change,
+                [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, <= byte.MaxValue and var version, ..]
+            ):
                 loop.Changes.OnRequest(
                     peer,
                     shard,

@@ -17,7 +17,9 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
 
     public void Connected(NodeId peer, Handshake theirs)
     {
-        node.Log.Info($"node {peer} is connected, version {theirs.ReleaseVersion}, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}");
+        node.Log.Info(
+            $"node {peer} is connected, version {theirs.ReleaseVersion}, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}"
+        );
         LogDifferentTimeouts(theirs);
         replica.Post(now =>
         {

@@ -62,7 +62,16 @@ internal static class JitWarmup
         LogIndex index = store.AppliedIndex.Next;
         var command = new WaitingCommand(type, Origin, new NodeId(1), (ulong)index.Value, body, null);
         output.Clear();
-        Consensus.LogEntry entry = EntryBuilder.Build(store.Shard, new Term(1), index, index.Value * 10_000, [command], 0, 1, ClusterVersions.Newest);
+        Consensus.LogEntry entry = EntryBuilder.Build(
+            store.Shard,
+            new Term(1),
+            index,
+            index.Value * 10_000,
+            [command],
+            0,
+            1,
+            ClusterVersions.Newest
+        );
         store.Apply(entry.Header, entry.Bytes.Span, output);
         Invariant.That(output.Codes[0] == ResultCode.Ok, "every warm-up command succeeds");
     }

@@ -61,11 +61,25 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// therefore cannot starve it, and the time to apply the entry is the cost of this command alone.
     /// </summary>
     /// <param name="clusterVersion">The cluster version that the entry introduces, if any.</param>
-    public void ProposeAlone(CommandType type, ReadOnlyMemory<byte> body, long nowMicroseconds, byte clusterVersion = ClusterVersions.None)
+    public void ProposeAlone(
+        CommandType type,
+        ReadOnlyMemory<byte> body,
+        long nowMicroseconds,
+        byte clusterVersion = ClusterVersions.None
+    )
     {
         RaftNode raft = replica.Raft;
         List<WaitingCommand> alone = [Own(type, body)];
-        LogEntry entry = EntryBuilder.Build(replica.Shard, raft.Term, raft.LastIndex.Next, replica.NextStampMs(), alone, 0, 1, clusterVersion);
+        LogEntry entry = EntryBuilder.Build(
+            replica.Shard,
+            raft.Term,
+            raft.LastIndex.Next,
+            replica.NextStampMs(),
+            alone,
+            0,
+            1,
+            clusterVersion
+        );
         ProposeResult result = raft.Propose(entry, nowMicroseconds / 1000);
         Invariant.That(result == ProposeResult.Accepted, "a leader that accepts commands appends the entry");
     }

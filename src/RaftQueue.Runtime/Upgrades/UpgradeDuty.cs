@@ -49,7 +49,10 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
     private bool AllMembersSupport(byte version) =>
         replica.Loop.Shards.All(shard =>
             shard.Raft.Membership is { } membership
-            && membership.Voters.Concat(membership.Learners).Concat(membership.Outgoing).All(member => MaxVersionOf(member) >= version)
+            && membership
+                .Voters.Concat(membership.Learners)
+                .Concat(membership.Outgoing)
+                .All(member => MaxVersionOf(member) >= version)
         );
 
     private byte MaxVersionOf(MemberInfo member) =>

@@ -22,7 +22,9 @@ public static class RaftQueueRestore
         }
         catch (UnsupportedVersionException exception)
         {
-            Console.Error.WriteLine($"raftqueue: '{file}' cannot be restored: {exception.Message} Empty the data directory first.");
+            Console.Error.WriteLine(
+                $"raftqueue: '{file}' cannot be restored: {exception.Message} Empty the data directory first."
+            );
             return 2;
         }
         catch (Exception exception)

@@ -4,7 +4,12 @@ namespace RaftQueue.Jobs.Tests.Support;
 
 public static class Entries
 {
-    public static byte[] Build(long index, long timestampMs, IReadOnlyList<Command> commands, byte clusterVersion = ClusterVersions.Newest)
+    public static byte[] Build(
+        long index,
+        long timestampMs,
+        IReadOnlyList<Command> commands,
+        byte clusterVersion = ClusterVersions.Newest
+    )
     {
         int length = commands.Sum(command => CommandFrame.HeaderSize + command.Body.Length);
         byte[] entry = new byte[EntryHeader.Size + length];

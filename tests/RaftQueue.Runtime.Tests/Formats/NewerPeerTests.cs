@@ -125,7 +125,11 @@ public sealed class NewerPeerTests : IDisposable
         );
         ulong number = BitConverter.ToUInt64(AwaitSent(_follower, NodeMessageKind.Change), ForwardBytes.NumbersOffset);
         foreach (int result in results)
-            Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(NodeMessageKind.ChangeReply, [number, (ulong)result], isExtended: true));
+            Deliver(
+                _follower,
+                FrameKind.Forward,
+                ForwardBytes.Of(NodeMessageKind.ChangeReply, [number, (ulong)result], isExtended: true)
+            );
         _cluster.Network.Isolate(_follower.Id);
         Assert.Equal(ClusterChangeResult.InProgress, _cluster.Await(new ValueTask<ClusterChangeResult>(change), "the timeout"));
     }

@@ -135,14 +135,15 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
-    public void AForwardedCommandOfAnUnknownTypeNeverReachesTheLog()
+    public void ACommandThatTheVersionLacksNeverReachesTheLog()
     {
         Start(shards: 1);
-        SimulatedNode leader = _cluster.AwaitLeader();
-        SimulatedNode follower = _cluster.Nodes.Find(node => node != leader)!;
-        CommandOutcome outcome = _cluster.Await(follower.Node!.SubmitAsync(default, (CommandType)900, [0x90]), "a response");
-        Assert.NotEqual(OutcomeKind.Applied, outcome.Kind);
-        Assert.Equal(ResultCode.Ok, _cluster.Enqueue(follower, "q", "1").Code);
+        foreach (SimulatedNode via in _cluster.Nodes)
+        {
+            CommandOutcome outcome = _cluster.Await(via.Node!.SubmitAsync(default, (CommandType)900, [0x90]), "a response");
+            Assert.Equal(OutcomeKind.NotApplied, outcome.Kind);
+            Assert.Equal(ResultCode.Ok, _cluster.Enqueue(via, "q", "1").Code);
+        }
     }
 
     private void Start(int shards)

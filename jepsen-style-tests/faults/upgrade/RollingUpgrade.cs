@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Harness;
@@ -67,6 +68,7 @@ internal sealed class RollingUpgrade : IDisposable
         );
 
         ExpectRejectedRollback(3);
+        await ExpectRejectedBackupAsync();
         await StepAsync("node 3 runs this release again", leader: 3);
         await _orders.FinishAsync(_checks);
     }
@@ -204,7 +206,28 @@ internal sealed class RollingUpgrade : IDisposable
             code == 2 && last.Contains($"the data has cluster version {ClusterVersions.Newest}", StringComparison.Ordinal),
             $"exit code {code}: {last}"
         );
+        ExpectRejectedCheck("directory", node.DataDirectory);
         node.Program = _current;
         Cluster.Start(node, Wait.Timeout);
+    }
+
+    private async Task ExpectRejectedBackupAsync()
+    {
+        string file = _nodes[0].DataDirectory + ".backup";
+        await using (FileStream stream = File.Create(file))
+            await Client(1).BackupAsync(stream);
+        ExpectRejectedCheck("backup", file);
+    }
+
+    private void ExpectRejectedCheck(string what, string path)
+    {
+        using Process check = Process.Start(new ProcessStartInfo(_previous, ["check", path]) { RedirectStandardOutput = true })!;
+        string output = check.StandardOutput.ReadToEnd();
+        check.WaitForExit();
+        _checks.That(
+            $"'raftqueue check' of the previous release reports the version of the {what}",
+            check.ExitCode == 1 && output.Contains($"cluster version {ClusterVersions.Newest}", StringComparison.Ordinal),
+            output
+        );
     }
 }

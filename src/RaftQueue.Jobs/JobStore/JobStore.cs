@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
@@ -169,6 +170,9 @@ public sealed partial class JobStore : IDisposable
     /// </summary>
     public static bool IsStateAt(ReadOnlySpan<byte> rootPage, ShardId shard, LogIndex index, ulong stateHash) =>
         RootPage.IsStateAt(rootPage, shard, index, stateHash);
+
+    /// <summary>Reads the cluster version from the root page of a state of any version.</summary>
+    public static byte ClusterVersionOf(ReadOnlySpan<byte> rootPage) => MemoryMarshal.Read<RootPage>(rootPage).ClusterVersion;
 
     /// <summary>
     /// Gets the state hash right after an entry. Hashes are kept in memory for the last 100,000 entries and are lost on restart.

@@ -9,7 +9,7 @@ namespace RaftQueue.Jobs.State;
 /// back at the end of each entry. The rest of the page holds the settings and the headers of the shard's data structures, which
 /// each structure maintains itself.
 /// </summary>
-[StructLayout(LayoutKind.Sequential, Pack = 2)]
+[StructLayout(LayoutKind.Sequential, Pack = 1)] // no padding, whose bytes the runtime would not have to preserve
 internal struct RootPage
 {
     public const int JobsHeader = 512;

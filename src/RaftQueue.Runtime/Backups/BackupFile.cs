@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
+using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -14,7 +16,7 @@ public sealed class BackupFile : IDisposable
 
     /// <summary>
     /// Reads and verifies the backup. Throws <see cref="BackupCorruptException"/> if it is incomplete or corrupt, and
-    /// <see cref="UnsupportedFormatException"/> if it needs a newer release.
+    /// <see cref="UnsupportedFormatException"/> or <see cref="UnsupportedVersionException"/> if it needs another release.
     /// </summary>
     /// <param name="stream">A seekable stream, which is closed with this instance.</param>
     /// <param name="name">The name to use in error messages.</param>
@@ -29,6 +31,8 @@ public sealed class BackupFile : IDisposable
         ReadShards(shards);
         if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length)
             throw Corrupt(_stream.Position);
+        foreach (StoredShard shard in _shards.Where(static shard => shard.ClusterVersion != ClusterVersions.None))
+            ClusterVersions.RequireSupported(shard.ClusterVersion, ClusterVersions.Newest);
     }
 
     /// <summary>The id of the cluster that was backed up.</summary>
@@ -154,6 +158,8 @@ public sealed class BackupFile : IDisposable
             {
                 if (place.Level > 0)
                     shard.Nodes[place] = content.ToArray();
+                else if (place.Number == PageNumber.Root.Value)
+                    shard.ClusterVersion = JobStore.ClusterVersionOf(content);
             });
         }
     }
@@ -207,6 +213,8 @@ public sealed class BackupFile : IDisposable
     private sealed class StoredShard
     {
         public OfferedCheckpoint Checkpoint { get; set; }
+
+        public byte ClusterVersion { get; set; }
 
         public Dictionary<(int Level, uint Number), byte[]> Nodes { get; } = [];
 

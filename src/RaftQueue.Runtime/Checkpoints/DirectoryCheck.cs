@@ -24,7 +24,7 @@ public static class DirectoryCheck
             {
                 CheckShard(disk, directory, log, problems, notes, progress);
             }
-            catch (UnsupportedFormatException unsupported)
+            catch (Exception unsupported) when (unsupported is UnsupportedFormatException or UnsupportedVersionException)
             {
                 problems.Add($"shard {log.Shard}: {unsupported.Message}");
             }
@@ -95,8 +95,11 @@ public static class DirectoryCheck
             );
     }
 
-    private static bool IsState(ReadOnlySpan<byte> rootPage, CheckpointInfo info, ShardId shard) =>
-        info.Shard == shard
-        && JobStore.IsStateAt(rootPage, shard, info.Index, info.StateHash)
-        && (info.IsRestored || MembershipRecord.TryDecode(info.Membership, out _));
+    private static bool IsState(ReadOnlySpan<byte> rootPage, CheckpointInfo info, ShardId shard)
+    {
+        if (info.Shard != shard || !JobStore.IsStateAt(rootPage, shard, info.Index, info.StateHash))
+            return false;
+        ClusterVersions.RequireSupported(JobStore.ClusterVersionOf(rootPage), ClusterVersions.Newest);
+        return info.IsRestored || MembershipRecord.TryDecode(info.Membership, out _);
+    }
 }

@@ -41,6 +41,12 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
 
     public int Count => _waiting.Count;
 
+    /// <summary>
+    /// Returns whether the applied cluster version has this type of command. Any other command would stop every node that applies
+    /// it, so it must wait or be rejected.
+    /// </summary>
+    public bool IsSupported(CommandType type) => type.ExistsIn(Math.Max(replica.Link.Applied.ClusterVersion, ClusterVersions.Oldest));
+
     public void Add(PendingRequest request) =>
         Add(new WaitingCommand(request.Type, node.Incarnation, node.Self, request.Number, request.Body, request));
 
@@ -95,13 +101,11 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         ReadOnlySpan<byte> rest = payload.Span;
         bool leads = replica.Raft.Role == Role.Leader && !replica.CannotServe;
-        // A command that the applied version lacks would stop every node, so its sender has to retry it later.
-        byte version = Math.Max(replica.Link.Applied.ClusterVersion, ClusterVersions.Oldest);
         int position = 0;
         while (CommandFrame.TryTake(ref rest, out CommandFrame frame))
         {
             var type = (CommandType)frame.Type;
-            NotAppliedReason reason = leads && type.ExistsIn(version) ? RejectionReason(type) : NotAppliedReason.NoLeader;
+            NotAppliedReason reason = leads && IsSupported(type) ? RejectionReason(type) : NotAppliedReason.NoLeader;
             ReadOnlyMemory<byte> body = payload.Slice(position + CommandFrame.HeaderSize, frame.Body.Length);
             bool isAlone = position == 0 && rest.IsEmpty;
             position += frame.Size;
@@ -232,8 +236,11 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         }
     }
 
-    private WaitingCommand Own(CommandType type, ReadOnlyMemory<byte> body) =>
-        new(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null) { IsOwn = true };
+    private WaitingCommand Own(CommandType type, ReadOnlyMemory<byte> body)
+    {
+        Invariant.That(IsSupported(type), "the leader proposes only commands of the cluster version");
+        return new(type, node.Incarnation, node.Self, node.NextRequestNumber(), body, null) { IsOwn = true };
+    }
 
     private void Add(in WaitingCommand command)
     {

@@ -101,6 +101,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             Forwarder.Add(request);
         else if (request.IsLease)
             LeaseHere(request);
+        else if (!replica.Proposals.IsSupported(request.Type))
+            _unsent.Add(request);
         else if (
             !request.IsFinishing
             && request.Copies == 0

@@ -23,7 +23,7 @@ public static class RaftQueueRestore
         catch (UnsupportedVersionException exception)
         {
             Console.Error.WriteLine(
-                $"raftqueue: '{file}' cannot be restored: {exception.Message} Empty the data directory first."
+                $"raftqueue: '{file}' cannot be restored: {exception.Message}"
             );
             return 2;
         }

@@ -56,7 +56,7 @@ internal static class CheckCommand
             Report("result", "ok", json);
             return ExitCode.Success;
         }
-        catch (IOException unusable) when (unusable is BackupCorruptException or UnsupportedFormatException)
+        catch (Exception unusable) when (unusable is BackupCorruptException or UnsupportedFormatException or UnsupportedVersionException)
         {
             Report("problem", unusable.Message, json);
             Report("result", "1 problem", json);

@@ -1,4 +1,4 @@
-.PHONY: help build test soak lint format sim bench release release-jit packages
+.PHONY: help build test soak lint format golden sim bench release release-jit packages
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
 BENCH ?= cycle --connections 16 --batch 100 --seconds 8
@@ -22,6 +22,10 @@ lint: ## fails if 'make format' would change a file
 format: ## formats the C# code with CSharpier
 	dotnet tool restore
 	dotnet csharpier format .
+
+golden: ## regenerates the golden files of the open cluster version: make golden VERSION=N
+	$(if $(VERSION),,$(error Specify the cluster version: make golden VERSION=N))
+	for project in Jobs Runtime; do RAFTQUEUE_GOLDEN_VERSION=$(VERSION) dotnet test -c Release tests/RaftQueue.$$project.Tests --filter Golden || exit 1; done
 
 sim: ## injects random faults in virtual time; to replay one seed: make sim SIM="--seed 123"
 	dotnet run -c Release --project jepsen-style-tests/Simulation -- $(SIM)

@@ -16,6 +16,9 @@ namespace RaftQueue.Jobs.Tests.Model;
 /// </summary>
 public sealed partial class ModelRun : IDisposable
 {
+    /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
+    public const int MaxVerb = 28;
+
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
     private static readonly ReplicatedSettings Settings = new()
     {
@@ -35,6 +38,7 @@ public sealed partial class ModelRun : IDisposable
         Shards = 2,
     };
 
+    private readonly EntryEncoder _encodeEntry;
     private readonly Replica _local;
     private readonly List<Action> _deliveries = [];
     private readonly Replica _follower;
@@ -54,8 +58,10 @@ public sealed partial class ModelRun : IDisposable
     /// <summary>Creates the model and both replicas.</summary>
     /// <param name="localPages">The maximum number of resident pages of the local replica, or 0 for no limit.</param>
     /// <param name="followerPages">The maximum number of resident pages of the follower, or 0 for no limit.</param>
-    public ModelRun(int localPages, int followerPages)
+    /// <param name="encodeEntry">Replaces <see cref="Entries.Build"/>, for example to record the log.</param>
+    public ModelRun(int localPages, int followerPages, EntryEncoder? encodeEntry = null)
     {
+        _encodeEntry = encodeEntry ?? ((index, timestampMs, commands) => Entries.Build(index, timestampMs, commands));
         _local = new Replica(residentPages: localPages, file: _localFile);
         _follower = new Replica(residentPages: followerPages, file: _followerFile);
         _follower.Output.Local = new Incarnation(0xB0B);
@@ -67,9 +73,11 @@ public sealed partial class ModelRun : IDisposable
         Flush();
     }
 
-    public static void Check(IReadOnlyList<RawStep> steps, int localPages, int followerPages)
+    public delegate byte[] EntryEncoder(long index, long timestampMs, IReadOnlyList<Command> commands);
+
+    public static void Check(IReadOnlyList<RawStep> steps, int localPages, int followerPages, EntryEncoder? encodeEntry = null)
     {
-        using var run = new ModelRun(localPages, followerPages);
+        using var run = new ModelRun(localPages, followerPages, encodeEntry);
         try
         {
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
@@ -460,7 +468,7 @@ public sealed partial class ModelRun : IDisposable
     {
         if (_pending.Count == 0)
             return;
-        byte[] entry = Entries.Build(++_index, _now, _pending.ConvertAll(p => p.Command));
+        byte[] entry = _encodeEntry(++_index, _now, _pending.ConvertAll(p => p.Command));
         _local.Apply(entry);
         _follower.Apply(entry);
         Assert.Empty(_follower.Output.Results);

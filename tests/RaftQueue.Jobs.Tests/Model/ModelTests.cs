@@ -17,7 +17,7 @@ public sealed class ModelTests
     public void TheStoreMatchesTheReferenceModel(int localPages, int followerPages)
     {
         Gen<RawStep> step =
-            from verb in Gen.Choose(0, 28)
+            from verb in Gen.Choose(0, ModelRun.MaxVerb)
             from later in Gen.Frequency((4, Gen.Constant(0)), (4, Gen.Choose(1, 400)), (1, Gen.Choose(400, 4000)))
             from same in Gen.Frequency((3, Gen.Constant(false)), (1, Gen.Constant(true)))
             from seed in Gen.Choose(0, int.MaxValue)

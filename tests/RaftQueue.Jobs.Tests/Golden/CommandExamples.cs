@@ -1,0 +1,116 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.Tests.Golden;
+
+/// <summary>
+/// Commands with no optional fields and with all of them, which pin what a node sends to the leader. Existing examples must not
+/// be edited: add new ones for a new command or field. Messages between shards are pinned by the logs, because the store encodes
+/// them.
+/// </summary>
+internal static class CommandExamples
+{
+    private static readonly (int, int) Key = (1, 2);
+    private static readonly JobId Id = new(70_000, new ShardId(1), 300);
+    private static readonly LeaseToken[] Tokens = [new(Id, 80_000)];
+    private static readonly ModelFollowUp[] FollowUps = [new("next", new PlainJob())];
+
+    private static readonly PlainJob FullJob = new()
+    {
+        Payload = "bytes",
+        Bytes = true,
+        ContentType = "text/plain",
+        Type = "mail",
+        Tags = ["red"],
+        Headers = ["name", "value"],
+        Source = "billing",
+        Priority = 3,
+        DelayMs = 4,
+        Key = "key",
+        Until = UniqueUntil.Window,
+        WindowMs = 5,
+        OnConflict = ConflictChoice.Replace,
+        MaxAttempts = 6,
+        Retry = new RetryPolicy(BackoffKind.Linear, 7, 8, 9),
+        ExpireAfterMs = 10,
+        KeepMs = 11,
+        KeepDeadMs = 12,
+        TimeoutMs = 13,
+        Group = "group",
+        Limits = ["first", "second"],
+        DependsOn = [new Dependency { EarlierJob = 0 }, RecordedCluster.DependencyOn(Id)],
+        RunsAfterFailure = true,
+    };
+
+    private static readonly ModelFilter FullFilter = new()
+    {
+        Queue = "q",
+        States = [JobState.Ready, JobState.Dead],
+        Type = "mail",
+        Key = "key",
+        Tags = ["red"],
+        Worker = "worker",
+        CreatedAfter = 1,
+        CreatedBefore = 2,
+        Retrying = true,
+        Group = "group",
+    };
+
+    /// <summary>Returns one line per example: the command's type and its body in hexadecimal.</summary>
+    public static List<string> Lines(byte version) =>
+        [
+            .. OfJobs()
+                .Concat(OfOtherResources())
+                .Where(example => example.Type.ExistsIn(version))
+                .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfJobs() =>
+        [
+            (CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob { Payload = null }])]),
+            (CommandType.Enqueue, [Bodies.Enqueue("q", false, [new PlainJob { RunAtMs = 1 }, FullJob], Key)]),
+            (CommandType.Enqueue, [Bodies.Enqueue("q", false, [new() { IsDead = true }, new() { IsDead = true, Error = "no" }])]),
+            (CommandType.Lease, [Bodies.Lease(["q"]), Bodies.Lease(["q", "r"], 2, 3, "worker", 4, 5, Key)]),
+            (CommandType.Ack, [Bodies.Ack(Tokens), Bodies.Ack(Tokens, "1", Key, FollowUps)]),
+            (CommandType.Nack, [Bodies.Nack(Tokens), Bodies.Nack(Tokens, "error", 1, true, Key, FollowUps)]),
+            (CommandType.Extend, [Bodies.Extend(Tokens, 1), Bodies.Extend(Tokens, 1, "2", Key)]),
+            (CommandType.Release, [Bodies.Release(Tokens), Bodies.Release(Tokens, 1, Key)]),
+            (CommandType.Revoke, [Bodies.Release(Tokens)]),
+            (CommandType.Reschedule, [Bodies.Reschedule(Tokens), Bodies.Reschedule(Tokens, 1, null, "2", 3, Key, FollowUps)]),
+            (CommandType.Reschedule, [Bodies.Reschedule(Tokens, runAtMs: 1)]),
+            (CommandType.Cancel, [Bodies.CancelOrRetry(Id), Bodies.CancelOrRetry(Id, 1, Key)]),
+            (CommandType.Retry, [Bodies.CancelOrRetry(Id)]),
+            (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob())]),
+            (CommandType.Change, [Bodies.Change(Id, ChangedFields.Priority | ChangedFields.Tags, FullJob, 1, Key)]),
+            (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new()), Bodies.Bulk(BulkAction.Move, FullFilter, Key, "to")]),
+            (CommandType.StopMove, [Bodies.StopMove(1)]),
+            (CommandType.HoldDependencies, [Bodies.HoldDependencies(Id)]),
+            (CommandType.Delivered, [Bodies.Delivered(Id, null), Bodies.Delivered(Id, Id)]),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>
+        [
+            (CommandType.Settings, [Bodies.Settings(new ReplicatedSettings { Shards = 2 })]),
+            (CommandType.Tick, [Bodies.Tick(100), Bodies.Tick(7)]),
+            (CommandType.Checkpoint, [Bodies.Empty()]),
+            (CommandType.PauseDelivery, [Command.Encode((in MessagePackWriter to) => new PauseDeliveryCommand(1, 2).Write(to))]),
+            (CommandType.PutQueue, [Bodies.PutQueue("q", true, new SettingsPatch { KeepFinished = (true, 1) }.Write)]),
+            (CommandType.DeleteQueue, [Bodies.DeleteQueue("q", false), Bodies.DeleteQueue("q", true, Key)]),
+            (CommandType.Purge, [Bodies.Operation("q"), Bodies.Operation("q", Key)]),
+            (CommandType.Redrive, [Bodies.Operation("q")]),
+            (CommandType.Pause, [Bodies.Operation("q")]),
+            (CommandType.Resume, [Bodies.Operation("q")]),
+            (CommandType.PutLimit, [Bodies.PutLimit("name", null), Bodies.PutLimit("name", new Limit(null, null))]),
+            (CommandType.PutLimit, [Bodies.PutLimit("name", new Limit(1, new RateLimit(2, 3, 4), true), Key)]),
+            (CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { EveryMs = 1000, SkipsOverlap = true })]),
+            (CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { Cron = "0 5 * * *", TimeZone = "UTC", Missed = MissedChoice.All })]),
+            (CommandType.DeleteSchedule, [Bodies.Schedule("name"), Bodies.Schedule("name", Key)]),
+            (CommandType.PauseSchedule, [Bodies.Schedule("name")]),
+            (CommandType.ResumeSchedule, [Bodies.Schedule("name")]),
+            (CommandType.RunSchedule, [Bodies.Schedule("name")]),
+            (CommandType.ScheduleTimes, [Bodies.ScheduleTimes("name", 1, 2, 3, 4)]),
+        ];
+}

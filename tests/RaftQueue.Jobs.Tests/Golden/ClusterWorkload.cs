@@ -36,6 +36,8 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.GrowAndShrinkTrees();
         workload.UseManyBlobSizes();
         workload.UseManyKeys();
+        workload.ReuseKeys();
+        workload.UseManyLimits();
         workload.UseManyQueues();
         workload.UseManyOrigins();
         workload.RunRareCases();
@@ -175,6 +177,45 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         EnqueueWithKeys(first: 595, count: 20);
         DeleteQueue(queue);
         cluster.Settle(HourMs);
+    }
+
+    /// <summary>Reuses unique keys so often that their former holders overflow the buckets of the index.</summary>
+    private void ReuseKeys()
+    {
+        string queue = QueueOf(1, "reused");
+        for (int round = 0; round < 19; round++)
+        {
+            cluster.Enqueue(queue, Jobs(200, i => new() { Payload = null, Key = $"{i}", Until = UniqueUntil.Leased }));
+            cluster.Lease(queue, 200, leaseMs: 1_000 + round);
+        }
+
+        DeleteQueue(queue);
+    }
+
+    /// <summary>
+    /// Uses so many limits that the directory of their pages gains a level, and starts jobs for longer than a rate's history.
+    /// </summary>
+    private void UseManyLimits()
+    {
+        string queue = QueueOf(0, "limited");
+        cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("n:*", new Limit(5, new RateLimit(100, 1_000, 100))));
+        PlainJob Limited(int job) => new() { Payload = null, Limits = [.. Enumerable.Range(0, 8).Select(i => $"n:{job}-{i}")] };
+        cluster.Enqueue(queue, Jobs(400, Limited));
+        List<LeaseToken> tokens = cluster.Lease(queue, 400);
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens[10..30]));
+        cluster.Settle(20_000);
+        cluster.Enqueue(queue, Jobs(10, Limited).Concat(Jobs(10, job => Limited(500 + job))));
+        cluster.Lease(queue, 20);
+        DeleteQueue(queue);
+        cluster.Settle(HourMs);
+        cluster.Enqueue(queue, Jobs(80, _ => new()));
+        for (int i = 0; i < 80; i++)
+        {
+            cluster.Now += 1_000 * (1 + (i % 3));
+            cluster.Lease(queue, 1, HourMs);
+        }
+
+        DeleteQueue(queue);
     }
 
     /// <summary>Grows and shrinks the directories of queues, schedules and limits.</summary>

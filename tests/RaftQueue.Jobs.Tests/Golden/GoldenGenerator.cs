@@ -12,7 +12,7 @@ public sealed class GoldenGenerator
     public const string HashesName = "hashes.txt";
     public const string CommandsName = "commands.txt";
 
-    private const int ModelRuns = 16;
+    private const int ModelRuns = 20;
     private const int UpgradedModelRuns = 2;
     private const int StepsPerModelRun = 250;
 

@@ -3,6 +3,7 @@ using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
+using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
@@ -109,7 +110,9 @@ internal sealed class MixedTraffic(RecordedCluster cluster, int seed)
             3 => (CommandType.Reschedule, Bodies.Reschedule([token], 200, followUps: followUps)),
             _ => (CommandType.Ack, Bodies.Ack([token], _choices.Of(null, "2", $"\"{new string('r', 5_000)}\""), null, followUps)),
         };
-        cluster.Run(queue, type, body);
+        // A node encodes results only for its own requests, so some requests come from another node.
+        Incarnation origin = _choices.Of(Replica.Local, Replica.Local, new Incarnation(0xB0B));
+        cluster.Apply(RecordedCluster.ShardOf(queue), cluster.Request(type, body) with { Origin = origin });
     }
 
     private void Deliver(string queue) =>

@@ -8,15 +8,19 @@ namespace RaftQueue.TestKit;
 /// <summary>The golden files of one cluster version, in tests/golden. They are described in tests/README.md.</summary>
 public sealed record GoldenFiles(byte Version)
 {
-    /// <summary>The newest cluster version that has been released. Its bytes, and those of older versions, never change.</summary>
+    /// <summary>The bytes of this cluster version and of older ones never change. Each release freezes its version.</summary>
     public const byte LastFrozenVersion = 1;
 
     /// <summary>The number of shards in the stored checkpoints and the backup.</summary>
     public const int Shards = 2;
 
-    public static IEnumerable<object[]> SupportedVersions =>
+    private const int OpenVersion = LastFrozenVersion + 1;
+
+    /// <summary>The versions to test: all supported ones, or only the one that is being generated.</summary>
+    public static IEnumerable<object[]> Versions =>
         Enumerable
             .Range(ClusterVersions.Oldest, ClusterVersions.Newest - ClusterVersions.Oldest + 1)
+            .Where(version => ToGenerate is null || ToGenerate.Version == version)
             .Select(version => new object[] { (byte)version });
 
     /// <summary>The files that <c>make golden</c> asked to generate, or null in an ordinary test run.</summary>
@@ -30,20 +34,21 @@ public sealed record GoldenFiles(byte Version)
     private string Advice =>
         IsFrozen
             ? $"""
-                Cluster version {Version} is frozen: released nodes compute these bytes, so they must not change. Keep the old behavior
-                for it, and put the new behavior behind `ClusterVersion >= {LastFrozenVersion + 1}`.{StepsToAddVersion}
-                Then run `make golden VERSION={LastFrozenVersion + 1}`. See "Changing what is stored" in CONTRIBUTING.md.
+                Cluster version {Version} is frozen: released nodes compute these bytes, so they must not change.
+                Keep the old behavior for it, and put the new behavior behind `ClusterVersion >= {OpenVersion}`.{AddingAdvice}
+                Then run `make golden VERSION={OpenVersion}`. See "Changing what is stored" in CONTRIBUTING.md.
                 """
             : $"""
-                Cluster version {Version} is still open. If the change is intended, put it behind `ClusterVersion >= {Version}`, make
-                the golden workload use it, and run `make golden VERSION={Version}`. See "Changing what is stored" in CONTRIBUTING.md.
+                Cluster version {Version} is still open. If the change is intended, put it behind `ClusterVersion >= {Version}`,
+                make the golden workload use it, and run `make golden VERSION={Version}`.
+                See "Changing what is stored" in CONTRIBUTING.md.
                 """;
 
-    private static string StepsToAddVersion =>
-        ClusterVersions.Newest > LastFrozenVersion
+    private static string AddingAdvice =>
+        ClusterVersions.Newest >= OpenVersion
             ? ""
-            : "\nThat version does not exist yet. To add it, increment ClusterVersions.Newest, delete the folder in tests/golden of"
-                + "\nany version that is no longer supported, and list new commands in CommandTypes.ExistsIn.";
+            : "\nThat version does not exist yet. To add it, increment ClusterVersions.Newest, delete the folder in"
+                + "\ntests/golden of any version that is no longer supported, and list new commands in CommandTypes.ExistsIn.";
 
     public static string CheckpointName(int shard) => $"checkpoint-{shard}.br";
 

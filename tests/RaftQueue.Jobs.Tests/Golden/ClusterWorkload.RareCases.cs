@@ -32,8 +32,18 @@ internal sealed partial class ClusterWorkload
     private void TouchJobsDuringATimerBacklog()
     {
         string queue = QueueOf(0, "late");
-        cluster.Enqueue(QueueOf(0, "backlog"), Jobs(1_500, _ => new() { Payload = null, ExpireAfterMs = 50, KeepDeadMs = 0 }));
-        var window = new PlainJob { Key = "window", Until = UniqueUntil.Window, WindowMs = 100 };
+        cluster.Enqueue(QueueOf(0, "backlog"), Jobs(1_500, _ => new()
+                {
+                    Payload = null,
+                    ExpireAfterMs = 50,
+                    KeepDeadMs = 0,
+                }));
+        var window = new PlainJob
+        {
+            Key = "window",
+            Until = UniqueUntil.Window,
+            WindowMs = 100,
+        };
         byte[] keyed = Bodies.Enqueue(queue, true, [new PlainJob { DelayMs = HourMs }], (7, 7));
         cluster.Enqueue(queue, new PlainJob { KeepMs = 100 });
         List<LeaseToken> finished = cluster.Lease(queue, 1);
@@ -79,7 +89,13 @@ internal sealed partial class ClusterWorkload
         (string queue, string letters) = (QueueOf(0, "dying"), QueueOf(0, "letters"));
         cluster.PutQueue(queue, ("deadLetterQueue", letters));
         cluster.PutQueue(letters, ("deadLetterQueue", queue), ("maxJobs", 2L));
-        cluster.Enqueue(queue, Jobs(3, i => new() { Key = $"{i}", Tags = ["red"], Group = $"{i}", Priority = i }));
+        cluster.Enqueue(queue, Jobs(3, i => new()
+                {
+                    Key = $"{i}",
+                    Tags = ["red"],
+                    Group = $"{i}",
+                    Priority = i,
+                }));
         KillAll(queue);
         Bulk(BulkAction.MoveBack, new() { Queue = letters, Tags = ["red"] });
         cluster.Settle();
@@ -91,7 +107,17 @@ internal sealed partial class ClusterWorkload
     private void RetryDependencies()
     {
         (string queue, string dependents) = (QueueOf(0, "first"), QueueOf(0, "second"));
-        JobId job = cluster.Enqueue(queue, new PlainJob { Key = "k", Until = UniqueUntil.Window, WindowMs = HourMs })[0];
+        JobId remnant = cluster.Enqueue(
+            queue,
+            new PlainJob
+            {
+                Key = "k",
+                Until = UniqueUntil.Window,
+                WindowMs = HourMs,
+            }
+        )[0];
+        AckAll(queue);
+        JobId job = cluster.Enqueue(queue, new PlainJob())[0];
         var dependent = new PlainJob { DependsOn = [RecordedCluster.DependencyOn(job)], RunsAfterFailure = true };
         PlainJob replaced = dependent with { Key = "k", OnConflict = ConflictChoice.Replace };
         cluster.Enqueue(dependents, dependent, replaced, replaced);
@@ -102,7 +128,7 @@ internal sealed partial class ClusterWorkload
         AckAll(queue);
         AckAll(dependents);
         cluster.Settle(HourMs / 2);
-        cluster.Enqueue(dependents, dependent);
+        cluster.Enqueue(dependents, new PlainJob { DependsOn = [RecordedCluster.DependencyOn(remnant)] });
     }
 
     /// <summary>Moves jobs that wait for a retry and hold their group's slots into a queue that has fewer slots.</summary>
@@ -123,7 +149,12 @@ internal sealed partial class ClusterWorkload
         // A job that is leased early borrows its group's slot, and a job that is replaced keeps its turn.
         cluster.Enqueue(from, new PlainJob { Group = "h", DelayMs = 500 });
         cluster.Run(from, CommandType.Release, Bodies.Release(cluster.Lease(from, 1, pullAheadMs: 1_000)));
-        cluster.Enqueue(from, Jobs(6, i => new() { Group = "i", Key = $"{i % 4}", OnConflict = ConflictChoice.Replace }));
+        cluster.Enqueue(from, Jobs(8, i => new()
+                {
+                    Group = "i",
+                    Key = $"{i % 4}",
+                    OnConflict = ConflictChoice.Replace,
+                }));
     }
 
     private void OverruleARedrive()
@@ -141,10 +172,16 @@ internal sealed partial class ClusterWorkload
         List<JobId> jobs = cluster.Enqueue(queue, Jobs(6, i => new() { Key = $"{i}" }));
         cluster.Run(queue, CommandType.Ack, Bodies.Ack(cluster.Lease(queue, 3)));
         List<LeaseToken> tokens = cluster.Lease(queue, 1);
-        ModelFollowUp[] followUps = [new(queue, new() { Key = "5", OnConflict = ConflictChoice.Reject }), new(QueueOf(0, "new"), new())];
+        ModelFollowUp[] followUps =
+        [
+            new(queue, new() { Key = "5", OnConflict = ConflictChoice.Reject }),
+            new(QueueOf(0, "new"), new()),
+        ];
         Configure(Settings with { DefaultKeepFinished = 1, MaxQueues = 1 });
         foreach (ModelFollowUp followUp in followUps)
             cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens, followUps: [followUp]));
+        ModelFollowUp repeated = followUps[0] with { Job = followUps[0].Job with { Key = "free" } };
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens, followUps: [repeated, repeated]));
         cluster.PutQueue(QueueOf(0, "new"));
         cluster.Run(QueueOf(0, "new"), CommandType.Pause, Bodies.Operation(QueueOf(0, "new")));
         Configure(Settings with { StateHighWaterPages = 1 });

@@ -1,7 +1,10 @@
+using System.Runtime.CompilerServices;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.MessagePack;
+using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
@@ -27,7 +30,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         LargeStatePages = 64,
     };
 
-    /// <param name="atMiddle">Called when the state has jobs in every structure, pending messages and a running operation.</param>
+    /// <param name="atMiddle">Called when the state has many jobs, pending messages and a running operation.</param>
     public static void Run(RecordedCluster cluster, Action atMiddle)
     {
         var workload = new ClusterWorkload(cluster);
@@ -37,6 +40,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseManyBlobSizes();
         workload.UseManyKeys();
         workload.ReuseKeys();
+        workload.UseManySchedules();
         workload.UseManyLimits();
         workload.UseManyQueues();
         workload.UseManyOrigins();
@@ -55,8 +59,8 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
 
     private static IEnumerable<PlainJob> Jobs(int count, Func<int, PlainJob> job) => Enumerable.Range(0, count).Select(job);
 
-    /// <summary>Runs traffic before and after an event, with work in progress when it happens, and then drains the state.</summary>
-    private void RunAround(int trafficSteps, Action @event)
+    /// <summary>Runs traffic before and after an event that interrupts work in progress, and then drains the state.</summary>
+    private void RunAround(int trafficSteps, Action interruption)
     {
         Configure(Settings);
         var traffic = new MixedTraffic(cluster, seed: 1);
@@ -68,7 +72,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         for (int i = 0; i < 25; i++)
             cluster.Advance(0, TickCommand.MaxPercent);
         cluster.Deliver(from: 0, isConfirmed: false);
-        @event();
+        interruption();
         cluster.Advance(1);
         cluster.Advance(1);
         cluster.Run(from, CommandType.StopMove, Bodies.StopMove(ResultText.OperationOf(CommandType.Bulk, move)!.Value.Number));
@@ -123,7 +127,12 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
     {
         string queue = QueueOf(0, "large");
         Configure(Settings with { OperationJobsPerEntry = 1_000, LargeStatePages = 1_200, DefaultKeepMs = 0 });
-        cluster.Enqueue(queue, Jobs(64_000, i => new() { Payload = null, DelayMs = HourMs + (i % 50 * 1_000), Type = i % 50 is > 10 and < 40 ? "middle" : null }));
+        cluster.Enqueue(queue, Jobs(64_000, i => new()
+                {
+                    Payload = null,
+                    DelayMs = HourMs + (i % 50 * 1_000),
+                    Type = i % 50 is > 10 and < 40 ? "middle" : null,
+                }));
         Bulk(BulkAction.Cancel, new() { Queue = queue, Type = "middle" });
         cluster.Settle();
         cluster.Advance(HourMs + 4_000);
@@ -168,10 +177,24 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
     {
         string queue = QueueOf(1, "keys");
         Configure(Settings with { OperationJobsPerEntry = 1_000, MaxIdempotencyKeys = 500 });
-        cluster.Enqueue(queue, Jobs(4_000, i => new() { Payload = null, Key = $"{i}", Until = UniqueUntil.Window, WindowMs = 100_000 }));
+        cluster.Enqueue(queue, Jobs(4_000, i => new()
+                {
+                    Payload = null,
+                    Key = $"{i}",
+                    Until = UniqueUntil.Window,
+                    WindowMs = 100_000,
+                }));
         void EnqueueWithKeys(int first, int count) =>
-            cluster.Apply(1, [.. Enumerable.Range(first, count).Select(key =>
-                cluster.Request(CommandType.Enqueue, Bodies.Enqueue(queue, true, [new PlainJob()], (key, 0))))]);
+            cluster.Apply(
+                1,
+                [
+                    .. Enumerable
+                        .Range(first, count)
+                        .Select(key =>
+                            cluster.Request(CommandType.Enqueue, Bodies.Enqueue(queue, true, [new PlainJob()], (key, 0)))
+                        ),
+                ]
+            );
         EnqueueWithKeys(first: 100, count: 502);
         cluster.Now += JobLimits.MinIdempotencyMs;
         EnqueueWithKeys(first: 595, count: 20);
@@ -185,23 +208,36 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         string queue = QueueOf(1, "reused");
         for (int round = 0; round < 19; round++)
         {
-            cluster.Enqueue(queue, Jobs(200, i => new() { Payload = null, Key = $"{i}", Until = UniqueUntil.Leased }));
+            cluster.Enqueue(queue, Jobs(200, i => new()
+                    {
+                        Payload = null,
+                        Key = $"{i}",
+                        Until = UniqueUntil.Leased,
+                    }));
             cluster.Lease(queue, 200, leaseMs: 1_000 + round);
         }
 
         DeleteQueue(queue);
     }
 
-    /// <summary>
-    /// Uses so many limits that the directory of their pages gains a level, and starts jobs for longer than a rate's history.
-    /// </summary>
+    /// <summary>Creates and removes so many schedules that the directory of their pages gains and loses a level.</summary>
+    private void UseManySchedules()
+    {
+        int count = 1_025 * (PageStore.PageSize / Unsafe.SizeOf<ScheduleRecord>());
+        void ForAll(CommandType type, Func<string, byte[]> body) =>
+            cluster.Apply(0, [.. Enumerable.Range(0, count).Select(i => new Command(type, Incarnation.None, 0, body($"s{i}")))]);
+        ForAll(CommandType.PutSchedule, name => Bodies.PutSchedule(name, new() { EveryMs = 1_000 }));
+        ForAll(CommandType.DeleteSchedule, name => Bodies.Schedule(name));
+    }
+
+    /// <summary>Frees and reuses pages of limits, and starts jobs for longer than a queue's history of starts lasts.</summary>
     private void UseManyLimits()
     {
         string queue = QueueOf(0, "limited");
         cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("n:*", new Limit(5, new RateLimit(100, 1_000, 100))));
         PlainJob Limited(int job) => new() { Payload = null, Limits = [.. Enumerable.Range(0, 8).Select(i => $"n:{job}-{i}")] };
-        cluster.Enqueue(queue, Jobs(400, Limited));
-        List<LeaseToken> tokens = cluster.Lease(queue, 400);
+        cluster.Enqueue(queue, Jobs(40, Limited));
+        List<LeaseToken> tokens = cluster.Lease(queue, 40);
         cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens[10..30]));
         cluster.Settle(20_000);
         cluster.Enqueue(queue, Jobs(10, Limited).Concat(Jobs(10, job => Limited(500 + job))));
@@ -221,7 +257,10 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
     /// <summary>Grows and shrinks the directories of queues, schedules and limits.</summary>
     private void UseManyQueues()
     {
-        string[] names = [.. Enumerable.Range(0, 90).Select(i => $"many-{i * 37 % 90}").Where(name => RecordedCluster.ShardOf(name) == 0)];
+        string[] names =
+        [
+            .. Enumerable.Range(0, 90).Select(i => $"many-{i * 37 % 90}").Where(name => RecordedCluster.ShardOf(name) == 0),
+        ];
         void ForAll(CommandType type, Func<string, byte[]> body) =>
             cluster.Apply(0, [.. names.Select(name => cluster.Request(type, body(name)))]);
         ForAll(CommandType.PutLimit, name => Bodies.PutLimit(name, new Limit(1, null)));
@@ -239,7 +278,10 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
     private void UseManyOrigins()
     {
         byte[] body = Bodies.Operation(QueueOf(0, "plain"));
-        cluster.Apply(0, [.. Enumerable.Range(1, 70).Select(node => new Command(CommandType.Resume, new Incarnation((ulong)node), 1, body))]);
+        cluster.Apply(
+            0,
+            [.. Enumerable.Range(1, 70).Select(node => new Command(CommandType.Resume, new Incarnation((ulong)node), 1, body))]
+        );
         cluster.RequestNumber += 40_000;
         cluster.RunEverywhere(CommandType.Resume, body);
         cluster.RequestNumber += 1UL << 40;

@@ -106,7 +106,20 @@ internal static class CommandExamples
             (CommandType.PutLimit, [Bodies.PutLimit("name", null), Bodies.PutLimit("name", new Limit(null, null))]),
             (CommandType.PutLimit, [Bodies.PutLimit("name", new Limit(1, new RateLimit(2, 3, 4), true), Key)]),
             (CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { EveryMs = 1000, SkipsOverlap = true })]),
-            (CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { Cron = "0 5 * * *", TimeZone = "UTC", Missed = MissedChoice.All })]),
+            (
+                CommandType.PutSchedule,
+                [
+                    Bodies.PutSchedule(
+                        "name",
+                        new()
+                        {
+                            Cron = "0 5 * * *",
+                            TimeZone = "UTC",
+                            Missed = MissedChoice.All,
+                        }
+                    ),
+                ]
+            ),
             (CommandType.DeleteSchedule, [Bodies.Schedule("name"), Bodies.Schedule("name", Key)]),
             (CommandType.PauseSchedule, [Bodies.Schedule("name")]),
             (CommandType.ResumeSchedule, [Bodies.Schedule("name")]),

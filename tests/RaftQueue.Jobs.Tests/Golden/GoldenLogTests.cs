@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs.Tests.Golden;
 public sealed class GoldenLogTests : IClassFixture<GoldenGenerator>
 {
     [Theory]
-    [MemberData(nameof(GoldenFiles.SupportedVersions), MemberType = typeof(GoldenFiles))]
+    [MemberData(nameof(GoldenFiles.Versions), MemberType = typeof(GoldenFiles))]
     public void TheLogsContainEveryCommandAndProduceTheStoredBytes(byte version)
     {
         var files = new GoldenFiles(version);
@@ -34,7 +34,7 @@ public sealed class GoldenLogTests : IClassFixture<GoldenGenerator>
     }
 
     [Theory]
-    [MemberData(nameof(GoldenFiles.SupportedVersions), MemberType = typeof(GoldenFiles))]
+    [MemberData(nameof(GoldenFiles.Versions), MemberType = typeof(GoldenFiles))]
     public void TheCheckpointsOpenAndTheRestOfTheLogProducesTheStoredBytes(byte version)
     {
         var files = new GoldenFiles(version);
@@ -51,7 +51,7 @@ public sealed class GoldenLogTests : IClassFixture<GoldenGenerator>
     }
 
     [Theory]
-    [MemberData(nameof(GoldenFiles.SupportedVersions), MemberType = typeof(GoldenFiles))]
+    [MemberData(nameof(GoldenFiles.Versions), MemberType = typeof(GoldenFiles))]
     public void CommandsAreEncodedAsStored(byte version)
     {
         var files = new GoldenFiles(version);

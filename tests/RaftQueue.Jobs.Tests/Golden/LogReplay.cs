@@ -66,7 +66,11 @@ internal sealed class LogReplay : IDisposable
             Store.SkipNumbersAfterRestore();
         _output.Clear();
         Store.Apply(HeaderOf(entry), entry, _output);
-        foreach ((CommandType type, ResultCode code) in types.Where(type => (ushort)type >= CommandFrame.FirstJobType).Zip(_output.Codes))
+        foreach (
+            (CommandType type, ResultCode code) in types
+                .Where(type => (ushort)type >= CommandFrame.FirstJobType)
+                .Zip(_output.Codes)
+        )
         {
             if (code == ResultCode.Ok)
                 Succeeded.Add(type);

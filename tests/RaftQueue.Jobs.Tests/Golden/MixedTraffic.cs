@@ -93,7 +93,9 @@ internal sealed class MixedTraffic(RecordedCluster cluster, int seed)
 
     private void Lease(string queue) =>
         _leases.AddRange(
-            cluster.Lease(queue, _choices.Of(1, 2, 5), _choices.Of(500, 5_000), _choices.Of(0, 0, 100)).Select(token => (queue, token))
+            cluster
+                .Lease(queue, _choices.Of(1, 2, 5), _choices.Of(500, 5_000), _choices.Of(0, 0, 100))
+                .Select(token => (queue, token))
         );
 
     private void EndLease()
@@ -137,10 +139,17 @@ internal sealed class MixedTraffic(RecordedCluster cluster, int seed)
                 PutLimit(_choices.Of(Limits));
                 break;
             case 1:
-                cluster.PutQueue(queue, ("defaults", new ModelMap { ["limits"] = _choices.Of(null, new[] { _choices.Of(Limits) }) }));
+                cluster.PutQueue(
+                    queue,
+                    ("defaults", new ModelMap { ["limits"] = _choices.Of(null, new[] { _choices.Of(Limits) }) })
+                );
                 break;
             case 2:
-                cluster.PutQueue(queue, ("groupConcurrency", _choices.Of(1L, 3L)), ("concurrency", _choices.Of<object?>(null, 3L)));
+                cluster.PutQueue(
+                    queue,
+                    ("groupConcurrency", _choices.Of(1L, 3L)),
+                    ("concurrency", _choices.Of<object?>(null, 3L))
+                );
                 break;
             case 3:
                 BulkAction action = _choices.Of(BulkAction.Move, BulkAction.MoveBack);

@@ -16,7 +16,11 @@ internal sealed class RecordedCluster(byte version) : IDisposable
     private byte _version = version;
     private long _term = 1;
 
-    public List<byte[]>[] Logs { get; } = [[], []];
+    public List<byte[]>[] Logs { get; } =
+    [
+        [],
+        [],
+    ];
 
     public long Now { get; set; } = 2_000_000_000_000;
 

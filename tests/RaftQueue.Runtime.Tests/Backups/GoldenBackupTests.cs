@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A backup that an earlier release wrote must restore to the same state for as long as its version is supported.</summary>
+/// <summary>A backup from an earlier release must restore to the same state while its cluster version is supported.</summary>
 public sealed class GoldenBackupTests
 {
     private const string BackupName = "backup.br";
@@ -15,7 +15,7 @@ public sealed class GoldenBackupTests
     private static readonly string[] s_queues = ["a", "b", "c", "d"];
 
     [Theory]
-    [MemberData(nameof(GoldenFiles.SupportedVersions), MemberType = typeof(GoldenFiles))]
+    [MemberData(nameof(GoldenFiles.Versions), MemberType = typeof(GoldenFiles))]
     public void TheStoredBackupRestoresAndServesItsJobs(byte version)
     {
         var files = new GoldenFiles(version);
@@ -78,7 +78,9 @@ public sealed class GoldenBackupTests
             cluster.Enqueue(cluster[1], queue, $"\"for {queue}\"");
         byte[] backup = BackUp(cluster);
         List<string> lines = RestoreAndDescribe(backup);
-        Assert.All(s_queues, queue => Assert.Contains(lines, line => line.EndsWith($"\"for {queue}\"", StringComparison.Ordinal)));
+        Assert.All(s_queues, queue =>
+            Assert.Contains(lines, line => line.EndsWith($"\"for {queue}\"", StringComparison.Ordinal))
+        );
         files.WriteCompressed(BackupName, backup);
         files.WriteLines(ExpectedName, lines);
     }

@@ -120,6 +120,7 @@ internal sealed class ClusterChanges(NodeShared node)
         ulong subject = change.Kind == ClusterChangeKind.Upgrade ? change.ClusterVersion : (ulong)change.Node.Value;
         NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, subject);
         buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
+        NodeMessageCodec.EndData(buffer);
         node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);
     }
 

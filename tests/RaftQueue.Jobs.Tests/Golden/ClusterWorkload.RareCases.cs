@@ -128,7 +128,8 @@ internal sealed partial class ClusterWorkload
         AckAll(queue);
         AckAll(dependents);
         cluster.Settle(HourMs / 2);
-        cluster.Enqueue(dependents, new PlainJob { DependsOn = [RecordedCluster.DependencyOn(remnant)] });
+        cluster.Enqueue(QueueOf(1, "third"), new PlainJob { DependsOn = [RecordedCluster.DependencyOn(remnant)] });
+        cluster.Settle();
     }
 
     /// <summary>Moves jobs that wait for a retry and hold their group's slots into a queue that has fewer slots.</summary>

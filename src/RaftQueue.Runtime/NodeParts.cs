@@ -162,6 +162,7 @@ internal sealed record NodeParts(
             ElectionTimeoutMs = options.ElectionTimeoutMs,
             HeartbeatMs = options.HeartbeatMs,
         };
+        raftOptions = raftOptions with { CommitNoticeMs = Math.Min(raftOptions.CommitNoticeMs, options.HeartbeatMs - 1) };
         return new RaftNode(
             raftOptions,
             start,

@@ -27,6 +27,14 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    public void TheShortestAllowedHeartbeatWorks()
+    {
+        using var cluster = new SimulatedCluster(3, 1, seed: 1, static options => options with { HeartbeatMs = 1 });
+        cluster.StartAll();
+        Assert.Equal(ResultCode.Ok, cluster.Enqueue(cluster.AwaitLeader(), "q", "1").Code);
+    }
+
+    [Fact]
     public void AFullDiskAtBootstrapStopsNoNode()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 22);

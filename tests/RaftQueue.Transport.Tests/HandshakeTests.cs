@@ -11,8 +11,6 @@ public sealed class HandshakeTests
         { "ClusterId", "c", "d" },
         { "Shards", "4", "5" },
         { "Durability", "quorum-fsync", "quorum-memory" },
-        { "HeartbeatMs", "50", "60" },
-        { "ElectionTimeoutMs", "300", "500" },
     };
 
     internal static Handshake Change(Handshake handshake, string setting) =>
@@ -21,8 +19,6 @@ public sealed class HandshakeTests
             "ClusterId" => handshake with { ClusterId = "d" },
             "Shards" => handshake with { Shards = 5 },
             "Durability" => handshake with { Durability = "quorum-memory" },
-            "HeartbeatMs" => handshake with { HeartbeatMs = 60 },
-            "ElectionTimeoutMs" => handshake with { ElectionTimeoutMs = 500 },
             _ => throw new ArgumentOutOfRangeException(nameof(setting)),
         };
 
@@ -84,6 +80,19 @@ public sealed class HandshakeTests
         Assert.Equal(refusal, Handshake.Compare(one, two));
         Assert.Equal(refusal is null, Handshake.Compare(two, one) is null);
     }
+
+    [Fact]
+    public void TimeoutsMayDiffer() =>
+        Assert.Null(
+            Handshake.Compare(
+                TestNode.HandshakeOf(1, 2),
+                TestNode.HandshakeOf(2, 1) with
+                {
+                    HeartbeatMs = 1_000,
+                    ElectionTimeoutMs = 6_000,
+                }
+            )
+        );
 
     [Fact]
     public void AHandshakeRoundTrips() =>

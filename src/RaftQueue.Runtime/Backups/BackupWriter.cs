@@ -13,7 +13,7 @@ namespace RaftQueue.Runtime;
 internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output)
 {
     /// <summary>The backup format version that this program writes and reads.</summary>
-    public const int Format = 2;
+    public const int Format = 3;
 
     private const int PagesPerBlock = 64;
 

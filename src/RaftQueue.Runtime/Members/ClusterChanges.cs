@@ -56,8 +56,7 @@ internal sealed class ClusterChanges(NodeShared node)
         NodeId peer,
         ShardReplica shard,
         ulong number,
-        ClusterChangeKind kind,
-        NodeId target,
+        ClusterChange change,
         ReadOnlySpan<byte> addresses,
         long nowMicroseconds
     )
@@ -67,7 +66,7 @@ internal sealed class ClusterChanges(NodeShared node)
             return;
         ClusterChangeResult result = ClusterChangeStep.Execute(
             shard,
-            new ClusterChange(kind, target) { Peer = address, Http = http, ClusterVersion = (byte)target.Value },
+            change with { Peer = address, Http = http },
             nowMicroseconds
         );
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
@@ -117,8 +116,7 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         ClusterChange change = pending.Change;
         using var buffer = new PooledBuffer();
-        ulong subject = change.Kind == ClusterChangeKind.Upgrade ? change.ClusterVersion : (ulong)change.Node.Value;
-        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, subject);
+        NodeMessageCodec.Write(buffer, NodeMessageKind.Change, pending.Number, (ulong)change.Kind, (ulong)change.Node.Value, change.ClusterVersion);
         buffer.Write(Encoding.UTF8.GetBytes($"{change.Peer}{Separator}{change.Http}"));
         NodeMessageCodec.EndData(buffer);
         node.Network.Send(leader, FrameKind.Forward, pending.Shard, urgent: true, buffer.WrittenSpan);
@@ -132,8 +130,8 @@ internal sealed class ClusterChanges(NodeShared node)
             && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }
         )
             result = ClusterChangeResult.Done;
-        // The entry of an upgrade that was in progress may still be committed, even if its leader is gone.
-        if (result == ClusterChangeResult.NoLeader && pending is { Change.Kind: ClusterChangeKind.Upgrade, Last: ClusterChangeResult.InProgress })
+        // A change that was in progress may still take effect without its leader, so it must not be reported as not applied.
+        if (result == ClusterChangeResult.NoLeader && pending.Last == ClusterChangeResult.InProgress)
             return;
         pending.Last = result;
         // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.

@@ -85,13 +85,12 @@ internal static class NodeMessage
     {
         switch (kind, numbers)
         {
-            case (NodeMessageKind.Change, [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, ..]):
+            case (NodeMessageKind.Change, [var number, <= byte.MaxValue and var change, <= int.MaxValue and var node, <= byte.MaxValue and var version, ..]):
                 loop.Changes.OnRequest(
                     peer,
                     shard,
                     number,
-                    (ClusterChangeKind)change,
-                    new NodeId((int)node),
+                    new ClusterChange((ClusterChangeKind)change, new NodeId((int)node)) { ClusterVersion = (byte)version },
                     data,
                     nowMicroseconds
                 );

@@ -54,7 +54,7 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     /// <summary>
     /// Returns null if the two handshakes are compatible. Otherwise describes the first difference from the viewpoint of
-    /// <paramref name="mine"/>, such as "ElectionTimeoutMs is 300 here and 500 on node 2".
+    /// <paramref name="mine"/>, such as "Shards is 1 here and 4 on node 2".
     /// </summary>
     public static string? Compare(Handshake mine, Handshake theirs)
     {
@@ -63,9 +63,7 @@ public sealed record Handshake : IControlMessage<Handshake>
             ?? Versions(mine, theirs)
             ?? Address(mine, theirs)
             ?? Difference("Shards", mine.Shards, theirs.Shards, node)
-            ?? Difference("Durability", mine.Durability, theirs.Durability, node)
-            ?? Difference("HeartbeatMs", mine.HeartbeatMs, theirs.HeartbeatMs, node)
-            ?? Difference("ElectionTimeoutMs", mine.ElectionTimeoutMs, theirs.ElectionTimeoutMs, node);
+            ?? Difference("Durability", mine.Durability, theirs.Durability, node);
     }
 
     static int IControlMessage<Handshake>.FieldCount => 15;

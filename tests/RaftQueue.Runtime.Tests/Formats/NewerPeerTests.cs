@@ -53,7 +53,8 @@ public sealed class NewerPeerTests : IDisposable
         Exchange(_leader, NodeMessageKind.Lease, [Number, 0], lease, NodeMessageKind.LeaseEmpty, [Number, index]);
         Exchange(_leader, NodeMessageKind.HashWitness, [index, hash], [], NodeMessageKind.HashReply, [index, hash]);
         Exchange(_leader, NodeMessageKind.Waiting, [Number], [], NodeMessageKind.WaitingReply, [Number]);
-        Exchange(_leader, NodeMessageKind.Change, [Number, 3, 8], [(byte)'\n'], NodeMessageKind.ChangeReply, [Number, 3]);
+        Exchange(_leader, NodeMessageKind.Change, [Number, 3, 8, 0], [(byte)'\n'], NodeMessageKind.ChangeReply, [Number, 3]);
+        Exchange(_leader, NodeMessageKind.Change, [Number, 4, 0, 99], [(byte)'\n'], NodeMessageKind.ChangeReply, [Number, 10]);
         Exchange(_follower, NodeMessageKind.Commands, [], command, NodeMessageKind.Rejected, [1, Number]);
 
         void Exchange(
@@ -74,7 +75,7 @@ public sealed class NewerPeerTests : IDisposable
     public void EveryKindAcceptsFurtherNumbers()
     {
         foreach (NodeMessageKind kind in Enum.GetValues<NodeMessageKind>())
-            Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(kind, [0, 0, 0], isExtended: true));
+            Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(kind, [0, 0, 0, 0], isExtended: true));
         _cluster.RunFor(50);
         Assert.Empty(_ignored);
     }
@@ -110,10 +111,12 @@ public sealed class NewerPeerTests : IDisposable
         Assert.Equal(CommandOutcome.NotApplied(default, NotAppliedReason.Overloaded), _cluster.Await(enqueue, "the rejection"));
     }
 
+    /// <summary>The last case is a change that was in progress (1) when its leader stepped down (2).</summary>
     [Theory]
     [InlineData(99)]
     [InlineData(256)]
-    public void AChangeWithAnUnknownResultHasAnUnknownOutcome(ulong result)
+    [InlineData(1, 2)]
+    public void AChangeWithAnUnknownResultHasAnUnknownOutcome(params int[] results)
     {
         _cluster.Network.Cut(_follower.Id, _leader.Id);
         Task<ClusterChangeResult> change = _follower.Node!.ChangeAsync(
@@ -121,7 +124,8 @@ public sealed class NewerPeerTests : IDisposable
             new ClusterChange(ClusterChangeKind.Remove, new NodeId(8))
         );
         ulong number = BitConverter.ToUInt64(AwaitSent(_follower, NodeMessageKind.Change), ForwardBytes.NumbersOffset);
-        Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(NodeMessageKind.ChangeReply, [number, result], isExtended: true));
+        foreach (int result in results)
+            Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(NodeMessageKind.ChangeReply, [number, (ulong)result], isExtended: true));
         _cluster.Network.Isolate(_follower.Id);
         Assert.Equal(ClusterChangeResult.InProgress, _cluster.Await(new ValueTask<ClusterChangeResult>(change), "the timeout"));
     }

@@ -27,7 +27,7 @@ public sealed class RecordedBytesTests
         (NodeMessageKind.CheckpointRoots, 2, false, "0b0200000000" + Two),
         (NodeMessageKind.Waiting, 1, false, "0c0100000000" + One),
         (NodeMessageKind.WaitingReply, 1, true, "0d0102000000" + One + "abcd"),
-        (NodeMessageKind.Change, 3, true, "0e0302000000" + Three + "abcd"),
+        (NodeMessageKind.Change, 4, true, "0e0402000000" + Three + "0400000000000000" + "abcd"),
         (NodeMessageKind.ChangeReply, 2, false, "0f0200000000" + Two),
         (NodeMessageKind.Removed, 1, false, "100100000000" + One),
         (NodeMessageKind.StepApplied, 1, false, "110100000000" + One),

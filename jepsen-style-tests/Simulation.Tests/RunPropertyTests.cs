@@ -24,7 +24,8 @@ public sealed class RunPropertyTests
             .SelectMany(run => run.Schedule.Events)
             .GroupBy(fault => fault.Kind)
             .ToDictionary(kind => kind.Key, kind => kind.Count());
-        Assert.All(Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.CorruptState), kind =>
+        FaultKind[] absent = [FaultKind.CorruptState, .. Releases.HasPrevious ? [] : Releases.FaultKinds];
+        Assert.All(Enum.GetValues<FaultKind>().Except(absent), kind =>
             Assert.InRange(kinds.GetValueOrDefault(kind), 10, int.MaxValue)
         );
         Assert.Equal(

@@ -45,6 +45,8 @@ public sealed class SeedTests(ITestOutputHelper output)
     public async Task DeterminismASeedIsTheSameRunInEveryProcess()
     {
         HashSet<FaultKind> missing = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.LoseMessages)];
+        if (!Releases.HasPrevious)
+            missing.ExceptWith(Releases.FaultKinds);
         for (ulong seed = 1; missing.Count > 0 && seed <= 500; seed++)
         {
             FaultSchedule schedule = FaultSchedule.Draw(SeedPlan.Draw(new RandomStreams(seed)), new RandomStreams(seed));

@@ -317,4 +317,10 @@ public enum Mutant
 
     /// <summary>A job whose lease expired because its worker or node died counts towards its named limits forever.</summary>
     ExpiredLeaseKeepsItsPermit,
+
+    /// <summary>A leader raises the cluster version if the members that are connected to it support the version.</summary>
+    UpgradeIgnoresDisconnectedMembers,
+
+    /// <summary>A shard raises its cluster version only on request, so an interrupted upgrade is never completed.</summary>
+    ShardsDoNotFollowUpgrade,
 }

@@ -104,6 +104,7 @@ public sealed partial class JobModel
     )
     {
         var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved, Dead = dead };
+        message.Index = Index;
         Sent.Add(message);
         _undelivered.Add(message.Number, message);
     }

@@ -55,6 +55,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
         _running.Add(request);
     }
 
+    /// <summary>Makes the next backup begin in the next step.</summary>
+    public void RequestNow() => _dueMs = NowMs - MaxWaitMs;
+
     /// <summary>Disconnects all clients that are still waiting for a backup.</summary>
     public void Leave()
     {
@@ -65,13 +68,15 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
 
     /// <summary>
     /// Restores a sample of the completed backups, each into a new cluster, and checks that the restored state is consistent
-    /// (property P17).
+    /// (property P17) and has the backup's cluster version (P18).
     /// </summary>
-    public void CheckRestores(Workload workload, GroundTruth truth)
+    public void CheckRestores(Workload workload, GroundTruth truth, UpgradeChecker upgrades, bool mixesReleases)
     {
         foreach (Request request in _kept)
         {
             using var restored = new RestoredCluster(request.Output.ToArray(), workload, cluster.Clock.WallUnixMs);
+            byte[] versions = [.. truth.Shards.Select(shard => upgrades.VersionAt(shard.Shard, restored.Cut[shard.Shard.Value]))];
+            restored.Start(request.Name, versions, mixesReleases ? Releases.Previous : Releases.New);
             for (int shard = 0; shard < workload.Shards; shard++)
             {
                 Require.That(
@@ -86,6 +91,9 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
                 .. truth.Shards.SelectMany(shard => shard.ExchangesThrough(restored.Cut[shard.Shard.Value])),
             ];
             RestoreChecker.Check(record with { BeforeBackup = before });
+            restored.RequireVersionThenUpgrade(request.Name, versions.Max());
+            if (versions.Min() < Releases.New)
+                RunTally.Count(tally.Upgrades, $"restored backups from {(versions.Max() < Releases.New ? "before" : "within")} the upgrade");
             RunTally.Count(tally.Healed, "backups restored");
             RunTally.Count(tally.Healed, "messages pending in restored backups", record.Pending.Count);
         }

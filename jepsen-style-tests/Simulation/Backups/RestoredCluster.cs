@@ -22,14 +22,16 @@ internal sealed class RestoredCluster : IDisposable
 
     private readonly SimulatedCluster _cluster;
     private readonly Workload _workload;
+    private readonly byte[] _backup;
 
-    /// <summary>Restores the backup onto a single node and starts it.</summary>
+    /// <summary>Prepares a single node with an empty disk.</summary>
     /// <param name="backup">The content of the backup file.</param>
     /// <param name="workload">The workload of the original cluster.</param>
     /// <param name="originalEndMs">When the original run ended, Unix ms.</param>
     public RestoredCluster(byte[] backup, Workload workload, long originalEndMs)
     {
         _workload = workload;
+        _backup = backup;
         _cluster = new SimulatedCluster(1, workload.Shards, seed: 1, options =>
             options with
             {
@@ -39,10 +41,8 @@ internal sealed class RestoredCluster : IDisposable
         );
         _cluster.OmitsTimelineFromErrors = true;
         _cluster.Clock.JumpWallMs(originalEndMs + (2 * workload.Settings.IdempotencyWindowMs) - _cluster.Clock.WallUnixMs);
-        _cluster.Restore(_cluster[1], backup);
-        _cluster.StartAll();
         using var file = new BackupFile(new MemoryStream(backup), "backup");
-        Cut = [.. Node.Shards.Select(shard => file.CheckpointOf(shard).Info.Index)];
+        Cut = [.. Enumerable.Range(0, workload.Shards).Select(shard => file.CheckpointOf(new ShardId((ushort)shard)).Info.Index)];
     }
 
     private delegate void BodyWriter(in MessagePackWriter writer);
@@ -51,6 +51,41 @@ internal sealed class RestoredCluster : IDisposable
     public IReadOnlyList<LogIndex> Cut { get; }
 
     private Node Node => _cluster[1].Node!;
+
+    /// <summary>
+    /// Restores the backup with a release, which must refuse it if and only if it is too new, and starts the node with the new
+    /// release. Every shard must have its version from <paramref name="versions"/>.
+    /// </summary>
+    public void Start(string name, byte[] versions, byte release)
+    {
+        bool isRestored = TryRestore(release);
+        Require.That(
+            isRestored == versions.Max() <= release,
+            $"P18: {name} has version {versions.Max()}, but the release of version {release} {(isRestored ? "restores" : "refuses")} it"
+        );
+        Require.That(isRestored || TryRestore(Releases.New), $"P18: the new release refuses {name}");
+        _cluster[1].InstalledRelease = Releases.New;
+        _cluster.StartAll();
+        Require.That(
+            Node.Shards.Select(shard => StoreOf(shard).ClusterVersion).SequenceEqual(versions),
+            $"P18: the shards that were restored from {name} do not have the versions {string.Join(' ', versions)}"
+        );
+    }
+
+    /// <summary>Requires that all shards have reached exactly this version, and that they can be upgraded.</summary>
+    public void RequireVersionThenUpgrade(string name, byte version)
+    {
+        _cluster.RunFor(100);
+        Require.That(
+            Node.Shards.All(shard => StoreOf(shard).ClusterVersion == version),
+            $"P18: not every shard that was restored from {name} ends at version {version}"
+        );
+        ClusterUpgrade outcome = _cluster.Await(new ValueTask<ClusterUpgrade>(ClusterUpgrade.RunAsync(Node)), "an upgrade");
+        Require.That(
+            outcome.Result == ClusterChangeResult.Done && Node.Status().ClusterVersion == Releases.New,
+            $"P18: the upgrade of the cluster that was restored from {name} ends with {outcome}"
+        );
+    }
 
     /// <summary>
     /// Delivers the cross-shard messages that were pending in the backup, lifts all limits and acks every job that can run.
@@ -89,6 +124,21 @@ internal sealed class RestoredCluster : IDisposable
     }
 
     public void Dispose() => _cluster.Dispose();
+
+    private bool TryRestore(byte release)
+    {
+        _cluster[1].InstalledRelease = release;
+        try
+        {
+            _cluster.Restore(_cluster[1], _backup);
+            return true;
+        }
+        catch (UnsupportedVersionException)
+        {
+            _cluster.Wipe(_cluster[1]);
+            return false;
+        }
+    }
 
     private JobStore StoreOf(ShardId shard) => Node.Parts.Applies[shard.Value].Store;
 

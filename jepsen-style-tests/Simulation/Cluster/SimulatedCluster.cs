@@ -286,6 +286,7 @@ internal sealed class SimulatedCluster : IDisposable
             {
                 ClusterId = "test",
                 NodeId = node.Id,
+                MaxClusterVersion = node.InstalledRelease,
                 DataDirectory = "/data",
                 PeerListen = "127.0.0.1:1",
                 HttpAdvertised = $"http://node{node.Id}:8080",

@@ -43,6 +43,7 @@ internal sealed class FaultInjector
         var context = new FaultContext(cluster, history, Budget, Later, Replace);
         _network = new NetworkFaults(context);
         Disks = new DiskFaults(context);
+        Upgrades = new UpgradeFaults(context);
         _members = new MembershipFaults(cluster, Budget, history.Fault);
         cluster.NodeFailed = NodeFailed;
         cluster.Network.PageMissing = id =>
@@ -75,6 +76,8 @@ internal sealed class FaultInjector
     public StartChecker Startup { get; }
 
     public DiskFaults Disks { get; }
+
+    public UpgradeFaults Upgrades { get; }
 
     /// <summary>Checks that the nodes whose disks were still corrupt when all faults healed recover by themselves.</summary>
     public CorruptDiskScan CorruptDisks { get; }
@@ -112,12 +115,14 @@ internal sealed class FaultInjector
         return worked;
     }
 
-    /// <summary>Ends all faults, so that every node can run and all nodes are connected.</summary>
+    /// <summary>Ends all faults, so that every node can run the new release and all nodes are connected.</summary>
     public void HealAll()
     {
         _history.Fault("all faults heal");
         Heal(_cluster.Nodes.Select(node => node.Id).ToHashSet());
         _cluster.Network.Conditions = new NetworkConditions();
+        foreach (SimulatedNode node in Upgrades.InstallNewEverywhere())
+            Crash(node, CrashMode.ProcessDeath, new FaultEvent(0, FaultKind.Die, default));
         foreach (SimulatedNode node in _cluster.Nodes)
         {
             if (StoredCopies.CorruptionOn(node.Disk) != CorruptedParts.None)
@@ -250,6 +255,8 @@ internal sealed class FaultInjector
                 return _stopping.ContainsKey(node.Id) ? "the node is stopping" : Disks.Inject(fault, node);
             case FaultKind.CutClients:
                 return CutClients(fault, node);
+            case FaultKind.InstallNewRelease or FaultKind.InstallPreviousRelease or FaultKind.RequestUpgrade:
+                return Upgrades.Inject(fault, node);
             default:
                 return node.IsRunning ? InjectIntoProcess(fault, node) : "the node is down";
         }
@@ -304,7 +311,9 @@ internal sealed class FaultInjector
     {
         bool planned = exception is SimulatedCrashException && _armed.ContainsKey(node.Id);
         bool differs = exception is StateDivergedException && _cluster.CorruptedStates.MayStop(node);
-        if (!planned && !differs && !IsExplainedByDiskFault(node, exception))
+        if (exception is UnsupportedVersionException)
+            Upgrades.Unsupported(node);
+        else if (!planned && !differs && !IsExplainedByDiskFault(node, exception))
             return exception.InnerException is { } inner && NodeFailed(node, inner);
         FaultEvent fault = _armed.GetValueOrDefault(node.Id)
             ?? new FaultEvent(0, FaultKind.Die, default, DurationMs: RetryMs, Salt: node.FailSalt);
@@ -393,6 +402,8 @@ internal sealed class FaultInjector
         FaultEvent? armed = _armed.GetValueOrDefault(node.Id);
         bool isLost = Startup.CheckFailure(node, exception, mayCrash: armed is not null);
         _history.Fault($"node {node.Id} does not start: {exception.Message}");
+        if (exception.InnerException is UnsupportedVersionException)
+            Upgrades.Unsupported(node);
         if (armed is not null && exception is SimulatedCrashException)
         {
             Crash(node, (armed.Salt & 1) == 0 ? CrashMode.PowerLoss : CrashMode.ProcessDeath, armed);

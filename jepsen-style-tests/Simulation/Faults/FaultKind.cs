@@ -182,4 +182,15 @@ internal enum FaultKind
     /// made to start a checkpoint, at which the nodes compare state hashes and detect the divergence.
     /// </summary>
     CorruptState,
+
+    /// <summary>Installs the new release. A running process is unaffected, so another fault must restart the node.</summary>
+    InstallNewRelease,
+
+    /// <summary>Installs the previous release, which the node runs from its next start.</summary>
+    InstallPreviousRelease,
+
+    /// <summary>
+    /// Asks the node to raise the cluster version. If the run takes backups and <c>FaultEvent.Salt</c> is odd, one begins too.
+    /// </summary>
+    RequestUpgrade,
 }

@@ -225,6 +225,28 @@ internal static class DirectedScenarios
         ];
     }
 
+    /// <summary>The upgrade is requested while node 3, which has never run the new release, is down.</summary>
+    public static FaultEvent[] OldNodeIsDownDuringUpgrade(SplitMix64 random) =>
+        [
+            .. RolledForward(1, 2),
+            new FaultEvent(0, FaultKind.Die, Node(3), DurationMs: 2_500),
+            new FaultEvent(1_500 + random.NextBelow(100), FaultKind.RequestUpgrade, Leader),
+        ];
+
+    /// <summary>The node that received the upgrade request dies when only the first shard has the new version.</summary>
+    public static FaultEvent[] UpgradeIsInterrupted(SplitMix64 random) =>
+        [
+            .. RolledForward(1, 2, 3),
+            new FaultEvent(1_500, FaultKind.RequestUpgrade, Leader),
+            new FaultEvent(1_550 + random.NextBelow(30), FaultKind.Die, Leader, DurationMs: 200),
+        ];
+
+    private static IEnumerable<FaultEvent> RolledForward(params int[] numbers) =>
+        numbers.SelectMany(number =>
+            (FaultEvent[])
+                [new(0, FaultKind.InstallNewRelease, Node(number)), new(0, FaultKind.Die, Node(number), DurationMs: 20)]
+        );
+
     private static FaultTarget Node(int number) => FaultTarget.Node(number);
 
     /// <summary>

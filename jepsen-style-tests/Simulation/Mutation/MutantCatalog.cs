@@ -10,6 +10,12 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class MutantCatalog
 {
+    private static readonly MutantCase[] OfUpgrades =
+    [
+        new(Mutant.UpgradeIgnoresDisconnectedMembers, "P18", 5, Upgrading(OldNodeIsDownDuringUpgrade)),
+        new(Mutant.ShardsDoNotFollowUpgrade, "P18", 5, Shards(Upgrading(UpgradeIsInterrupted))),
+    ];
+
     public static IReadOnlyList<MutantCase> Caught { get; } =
     [
         new(Mutant.VoteBeforeDurable, "P10", 25, Rounds(3, 4, 3_000, VoteIsForgotten)),
@@ -107,6 +113,7 @@ internal static class MutantCatalog
         new(Mutant.StepOnOneClock, "P5", 25, Often(JumpWall, Isolate)),
         new(Mutant.UnboundedRequests, "P11", 25, Rejecting(4, Clients(40, 20, Often(Isolate, Die)))),
         .. MutantPages.Caught,
+        .. Releases.HasPrevious ? OfUpgrades : [],
     ];
 
     public static IReadOnlyList<(Mutant Mutant, string Reason)> Others { get; } =
@@ -115,5 +122,9 @@ internal static class MutantCatalog
             Mutant.ReceivedCheckpointNotSynced,
             "opening a checkpoint syncs it, and a torn checkpoint fails its checksums and is fetched again"
         ),
+        .. (Releases.HasPrevious ? [] : OfUpgrades).Select(each => (each.Mutation, "there is only one cluster version")),
     ];
+
+    private static Func<ulong, RunCase> Upgrading(Func<SplitMix64, FaultEvent[]> scenario) =>
+        OnPreviousRelease(Clients(1, 500, Rounds(3, 1, 3_000, scenario)));
 }

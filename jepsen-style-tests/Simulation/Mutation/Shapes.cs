@@ -23,6 +23,7 @@ internal static class Shapes
                 FaultGapMs = gapMs,
                 Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
                 SkewedClocks = [1],
+                MixesReleases = false,
                 NetworkConditions =
                     seed % 2 == 0
                         ? new NetworkConditions()
@@ -150,6 +151,14 @@ internal static class Shapes
         {
             RunCase run = shape(seed);
             return run with { Plan = run.Plan with { Shards = 3 }, Workload = run.Workload with { Shards = 3 } };
+        };
+
+    /// <summary>Starts every node on the previous release.</summary>
+    public static Func<ulong, RunCase> OnPreviousRelease(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { MixesReleases = true } };
         };
 
     /// <summary>Uses clients that barely pause between calls.</summary>

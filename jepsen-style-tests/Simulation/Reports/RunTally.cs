@@ -104,6 +104,9 @@ internal sealed class RunTally
     /// </summary>
     public SortedDictionary<string, int> Healed { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Counts the runs that mix releases, and their rollbacks, upgrade requests and version stops.</summary>
+    public SortedDictionary<string, int> Upgrades { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Calls that succeeded, by kind, whether or not the client received the response.</summary>
     public SortedDictionary<string, int> Accepted { get; } = new(StringComparer.Ordinal);
 
@@ -157,6 +160,8 @@ internal sealed class RunTally
             Count(Healed, what, times);
         foreach ((string what, int times) in run.Accepted)
             Count(Accepted, what, times);
+        foreach ((string what, int times) in run.Upgrades)
+            Count(Upgrades, what, times);
         Steered.Add(run.Steered);
         Runs += run.Runs;
         Evictions += run.Evictions;
@@ -178,6 +183,7 @@ internal sealed class RunTally
                 + $"evicted pages: {Evictions}, in {RunsThatEvict} of {Runs} runs\n"
                 + $"states with a flipped bit: {StatesCorrupted}; {NodesOutvoted} nodes were outvoted, "
                 + $"{NodesReplayed} replayed the log because no majority could decide\n"
+                + $"upgrades: {Join(Upgrades)}\n"
                 + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; "
                 + $"concurrent client calls: {CallsDuringMajority}\n"
                 + $"after all faults had healed: {Join(Healed)}"

@@ -83,6 +83,9 @@ internal sealed record SeedPlan
     /// </summary>
     public bool CorruptsState { get; init; }
 
+    /// <summary>Whether every node starts on the previous release and the cluster is upgraded during the run.</summary>
+    public bool MixesReleases { get; init; }
+
     public static SeedPlan Draw(RandomStreams streams)
     {
         SplitMix64 random = streams.Open("plan");
@@ -113,6 +116,7 @@ internal sealed record SeedPlan
             Weights = [.. Enum.GetValues<FaultPattern>().Select(pattern => (pattern, Weight(pattern, streams)))],
             SkewedClocks = GenerateSkewedClocks(nodes, random),
             CorruptsState = streams.Open("spoiled state").NextBelow(12) == 0,
+            MixesReleases = Releases.AreMixedIn(streams),
         };
     }
 
@@ -130,7 +134,8 @@ internal sealed record SeedPlan
         + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
         + $"reads, {MaxQueuedBytes} bytes per connection, "
         + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
-        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{NetworkConditions}, "
+        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{(MixesReleases ? "mixed releases, " : "")}"
+        + $"{NetworkConditions}, "
         + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));
 

@@ -25,6 +25,7 @@ internal sealed partial class SeedRun
                 $"node {node.Id} {running.Parts.Shared.Incarnation} shard {shard.Shard}: "
                 + $"{shard.Raft.Role} of {shard.Raft.Term}, leader {shard.Raft.Leader}, "
                 + $"log to {shard.Raft.LastIndex}, committed {shard.Raft.CommitIndex}, applied {shard.Link.AppliedIndex}, "
+                + $"version {shard.Link.Applied.ClusterVersion} of at most {Releases.Of(running)}, "
                 + $"cluster time behind by "
                 + $"{(shard.Raft.Role == Consensus.Role.Leader ? BehindMs(node, shard.Shard.Value) : 0)} ms, "
                 + $"{shard.Raft.Membership} "

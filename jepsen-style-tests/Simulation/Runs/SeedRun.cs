@@ -78,6 +78,7 @@ internal sealed partial class SeedRun : IDisposable
         };
         _faults = new FaultInjector(_cluster, schedule, History, _watch.Disks, plan.Shards);
         _faults.OnStopping = _watch.OnStopping;
+        _faults.Upgrades.OnUnsupported = _watch.Upgrades.OnUnsupported;
         _faults.Budget.RepliesFromMemory = plan.RepliesFromMemory;
         _streams = streams;
         var shared = new ClientShared();
@@ -91,6 +92,11 @@ internal sealed partial class SeedRun : IDisposable
         // A backup copies one node's checkpoints, so it would contain a flipped bit that the cluster has not noticed yet.
         if (workload.TakesBackups && !plan.CorruptsState)
             _backups = new BackupClient(_cluster, streams.Open("backups"), Tally);
+        _faults.Upgrades.OnRequest = fault =>
+        {
+            if (fault.Salt % 2 == 1)
+                _backups?.RequestNow();
+        };
     }
 
     public SeedPlan Plan { get; }
@@ -180,8 +186,12 @@ internal sealed partial class SeedRun : IDisposable
         Tally.TailsLost = _faults.Budget.TailsLost;
         Tally.Evictions = _cluster.Nodes.Sum(node => node.Evictions);
         GroundTruth? truth = _end.RunCheckers(Findings, ended);
-        if (ended && truth is not null)
-            Findings.Try(() => _backups?.CheckRestores(Workload, truth));
+        Findings.Try(CountUpgrades);
+        if (truth is null)
+            return;
+        Findings.Try(() => _watch.Upgrades.Check(_faults.Upgrades.Requests, truth));
+        if (ended)
+            Findings.Try(() => _backups?.CheckRestores(Workload, truth, _watch.Upgrades, Plan.MixesReleases));
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -203,6 +213,8 @@ internal sealed partial class SeedRun : IDisposable
                 RunClientsDuringMajority();
         };
         _cluster.Network.Conditions = Plan.NetworkConditions;
+        foreach (SimulatedNode node in _cluster.Nodes)
+            node.InstalledRelease = Plan.MixesReleases ? Releases.Previous : Releases.New;
         _cluster.StartAll();
         RunFaultPhase();
         if (Plan.HealsMajorityFirst)
@@ -279,6 +291,7 @@ internal sealed partial class SeedRun : IDisposable
                     .All(shard => _cluster.Leader(shard) is { } leader && BehindMs(leader, shard) <= MaxBehindMs),
             "cluster time is accurate"
         );
+        CompleteUpgrade();
         _end.HealedMs = _cluster.Clock.WallUnixMs;
         _end.ProbeEveryNode();
         _end.LiftLimits();

@@ -86,6 +86,11 @@ internal static class Shrinker
             {
                 Plan = plan with { HealsMajorityFirst = false },
             };
+        if (plan.MixesReleases && !run.Schedule.Events.Any(fault => Releases.FaultKinds.Contains(fault.Kind)))
+            yield return run with
+            {
+                Plan = plan with { MixesReleases = false },
+            };
         foreach (NetworkConditions network in Calmer(plan.NetworkConditions))
             yield return run with
             {

@@ -53,6 +53,7 @@ internal sealed class ClusterWatch
         _leaders = new LeaderWatch(cluster);
         Pages = new PageWatch(_raft);
         Disks = new DiskWatch(cluster);
+        Upgrades = new UpgradeChecker(cluster, _committed);
         _time = new TimeWatch(cluster);
         cluster.Network.Sent = OnSent;
     }
@@ -63,6 +64,8 @@ internal sealed class ClusterWatch
     public PageWatch Pages { get; }
 
     public DiskWatch Disks { get; }
+
+    public UpgradeChecker Upgrades { get; }
 
     /// <summary>
     /// Whether a violation interrupted the check of some node. If so, this class's record of the committed entries may have gaps.
@@ -86,6 +89,7 @@ internal sealed class ClusterWatch
     public void AfterStep()
     {
         _time.RecordClocks();
+        Upgrades.RecordReleases();
         foreach (SimulatedNode node in _cluster.Nodes)
             CheckNode(node);
     }
@@ -241,6 +245,7 @@ internal sealed class ClusterWatch
             return;
         view.AppliedIndex = applied.Index;
         _raft.OnApplied(shard, id, applied.Index.Value, applied.StateHash);
+        Upgrades.OnApplied(simulated, shard, applied.Index, applied.ClusterVersion);
         if (!_cluster.CorruptedStates.Has(id, shard))
             Pages.Applied(id, replica, applied.Index);
     }
@@ -316,6 +321,8 @@ internal sealed class ClusterWatch
                 ReplicaView.ChecksumOf(before)
             );
         bool isNew = _committed[shard.Value].RecordSeen(entry, _cluster.Clock.WallUnixMs);
+        if (isNew)
+            Upgrades.OnNewEntry(entry);
         long ahead = entry.Header.TimestampMs - _cluster.Clock.WallUnixMs;
         Require.That(
             !isNew || ahead <= StampToleranceMs + AheadMs,

@@ -36,6 +36,9 @@ internal sealed class CommittedLog
     public LogEntry? Find(Term term, LogIndex index) =>
         _seen.TryGetValue((term, index), out (LogEntry Entry, long AtMs) seen) ? seen.Entry : null;
 
+    /// <summary>Returns the committed entry at an index, or null if none is known.</summary>
+    public LogEntry? At(LogIndex index) => _entries.ElementAtOrDefault((int)index.Value - 1);
+
     /// <summary>Returns the newest entry that was committed in a term before this one.</summary>
     public LogEntry? LastBefore(Term term)
     {

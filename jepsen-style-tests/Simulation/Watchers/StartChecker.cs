@@ -100,6 +100,7 @@ internal sealed class StartChecker(CorruptionBudget budget, DiskWatch watch)
         exception switch
         {
             SimulatedCrashException when mayCrash => "a crash during startup",
+            UnsupportedVersionException when node.InstalledRelease < Releases.New => "an unsupported cluster version",
             DiskException when node.HasFailed => "a disk error",
             DiskException when node.Disk.CapacityBytes is not null => "a full disk",
             StorageCorruptedException when !_hadIdentity && node.CorruptedParts.HasFlag(CorruptedParts.Identity) =>

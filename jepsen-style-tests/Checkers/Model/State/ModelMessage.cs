@@ -5,6 +5,9 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>A message to another shard, such as follow-up jobs or the status of a dependency.</summary>
 public sealed record ModelMessage(ulong Number, ShardId From, ShardId To)
 {
+    /// <summary>The index of the sender's log entry that created the message.</summary>
+    public long Index { get; set; }
+
     public bool IsDelivered { get; set; }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using RaftQueue.Checkers;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;

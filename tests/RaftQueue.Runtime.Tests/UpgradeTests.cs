@@ -61,6 +61,60 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
+    public void AMemberThatIsDownWhileTheClusterFormsLimitsItsVersion()
+    {
+        _previousRelease.IntersectWith([3]);
+        Launch(shards: 1);
+        _cluster.RunUntil(() => Running.All(node => node.Parts.Replica.Shards[0].Raft.Membership is not null), "the bootstrap");
+        Assert.All(Running, node => Assert.Equal(LogIndex.Zero, node.Parts.Replica.Shards[0].Raft.LastIndex));
+        _cluster.Crash(_cluster[3], CrashMode.ProcessDeath);
+        AwaitReady();
+        Assert.Equal(Old, _cluster[1].Node!.Status().ClusterVersion);
+    }
+
+    [Fact]
+    public void AMemberThatWasRolledBackBehindAPartitionPreventsTheUpgrade()
+    {
+        (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();
+        _cluster.Network.Isolate(follower.Id);
+        _cluster.Crash(follower, CrashMode.PowerLoss, new SplitMix64(1), silently: true);
+        _previousRelease.Add(follower.Id.Value);
+        _cluster.Start(follower);
+        Assert.NotEqual(ClusterChangeResult.Done, Upgrade(leader).Result);
+        Assert.Equal(Old, leader.Node!.Status().ClusterVersion);
+    }
+
+    [Fact]
+    public void AnUpgradeWhoseResponseIsLostHasAnUnknownOutcome()
+    {
+        (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();
+        _cluster.Network.Cut(leader.Id, follower.Id);
+        Assert.Equal(ClusterChangeResult.InProgress, Upgrade(follower).Result);
+    }
+
+    [Fact]
+    public void ALateRejectionDoesNotHideThatTheResentUpgradeWasAccepted()
+    {
+        (SimulatedNode leader, SimulatedNode follower, SimulatedNode absent) = StartUpdatedWithRoles();
+        _cluster.Crash(absent, CrashMode.ProcessDeath);
+        _cluster.Network.Clog(leader.Id, follower.Id, _cluster.Clock.MonotonicMicroseconds + 200_000);
+        Task<ClusterUpgrade> upgrade = ClusterUpgrade.RunAsync(follower.Node!);
+        _cluster.RunFor(50);
+        _cluster.Start(absent);
+        Assert.Equal(ClusterChangeResult.Done, Await(upgrade).Result);
+        AwaitVersion(New);
+    }
+
+    [Fact]
+    public void ARejectionIsDefiniteEvenIfTheRequestWasResent()
+    {
+        (SimulatedNode leader, SimulatedNode follower, SimulatedNode absent) = StartUpdatedWithRoles();
+        _cluster.Crash(absent, CrashMode.ProcessDeath);
+        _cluster.Network.Clog(leader.Id, follower.Id, _cluster.Clock.MonotonicMicroseconds + 200_000);
+        Assert.Equal(ClusterChangeResult.Unsupported, Upgrade(follower).Result);
+    }
+
+    [Fact]
     public void AMemberThatHasNotJoinedYetPreventsTheUpgrade()
     {
         StartUpdated(shards: 2);
@@ -143,11 +197,16 @@ public sealed class UpgradeTests : IDisposable
 
     private void Start(int shards)
     {
+        Launch(shards);
+        AwaitReady();
+    }
+
+    private void Launch(int shards)
+    {
         _cluster = new SimulatedCluster(3, shards, seed: 540, options =>
             options with { MaxClusterVersion = _previousRelease.Contains(options.NodeId.Value) ? Old : New }
         );
         _cluster.StartAll();
-        AwaitReady();
     }
 
     /// <summary>Starts a cluster with the previous release and updates every node, without raising the cluster version.</summary>
@@ -156,6 +215,14 @@ public sealed class UpgradeTests : IDisposable
         Start(shards);
         for (int id = 1; id <= 3; id++)
             Restart(id, New);
+    }
+
+    private (SimulatedNode Leader, SimulatedNode Follower, SimulatedNode Other) StartUpdatedWithRoles()
+    {
+        StartUpdated(shards: 1);
+        SimulatedNode leader = _cluster.AwaitLeader();
+        List<SimulatedNode> followers = _cluster.Nodes.FindAll(node => node != leader);
+        return (leader, followers[0], followers[1]);
     }
 
     private void Restart(int id, byte maxClusterVersion)

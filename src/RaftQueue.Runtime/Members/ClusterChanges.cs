@@ -46,7 +46,7 @@ internal sealed class ClusterChanges(NodeShared node)
         {
             if (nowMicroseconds - pending.BeganAt >= TimeoutMs(pending.Last) * 1000)
                 Complete(pending, pending.Last);
-            else if (nowMicroseconds - pending.SentAt >= ResendMicroseconds)
+            else if (pending.Last != ClusterChangeResult.Unsupported && nowMicroseconds - pending.SentAt >= ResendMicroseconds)
                 SubmitToLeader(loop, pending, nowMicroseconds);
         }
     }
@@ -107,9 +107,12 @@ internal sealed class ClusterChanges(NodeShared node)
         pending.SentAt = nowMicroseconds;
         ShardReplica shard = loop.Shard(pending.Shard);
         NodeId leader = shard.Raft.Leader;
+        if (leader.IsNone)
+            return;
+        pending.UnrejectedAttempts++;
         if (leader == node.Self)
             HandleResult(pending, ClusterChangeStep.Execute(shard, pending.Change, nowMicroseconds));
-        else if (!leader.IsNone)
+        else
             Send(leader, pending);
     }
 
@@ -131,6 +134,8 @@ internal sealed class ClusterChanges(NodeShared node)
             && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }
         )
             result = ClusterChangeResult.Done;
+        if (result is ClusterChangeResult.NoLeader or ClusterChangeResult.Unsupported)
+            pending.UnrejectedAttempts--;
         // The entry of an upgrade that was in progress may still be committed, even if its leader is gone.
         if (result == ClusterChangeResult.NoLeader && pending is { Change.Kind: ClusterChangeKind.Upgrade, Last: ClusterChangeResult.InProgress })
             return;
@@ -142,7 +147,8 @@ internal sealed class ClusterChanges(NodeShared node)
                 or ClusterChangeResult.NoLeader
                 or ClusterChangeResult.CannotLead
                 or ClusterChangeResult.NoMajority;
-        if (!mayChange)
+        // An upgrade is not resent after a rejection, but the attempts that are still in flight may be accepted.
+        if (!mayChange && (result != ClusterChangeResult.Unsupported || pending.UnrejectedAttempts == 0))
             Complete(pending, result);
     }
 
@@ -150,6 +156,9 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         lock (_gate)
             _open.Remove(pending);
+        // An upgrade cannot be undone, so it is reported as rejected only if every attempt was.
+        if (result != ClusterChangeResult.Done && pending is { Change.Kind: ClusterChangeKind.Upgrade, UnrejectedAttempts: > 0 })
+            result = ClusterChangeResult.InProgress;
         pending.Completion.TrySetResult(result);
     }
 
@@ -163,6 +172,9 @@ internal sealed class ClusterChanges(NodeShared node)
         public ulong Number { get; set; }
 
         public long SentAt { get; set; } = long.MinValue / 2;
+
+        /// <summary>How often an upgrade was submitted and either accepted or not answered, so that it may take effect.</summary>
+        public int UnrejectedAttempts { get; set; }
 
         /// <summary>The most recent response from a leader.</summary>
         public ClusterChangeResult Last { get; set; } = ClusterChangeResult.NoLeader;

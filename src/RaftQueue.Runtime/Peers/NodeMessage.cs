@@ -92,6 +92,12 @@ internal static class NodeMessage
             case (NodeMessageKind.ChangeReply, [var number, <= byte.MaxValue and var result]):
                 loop.Changes.OnResponse(number, (ClusterChangeResult)result);
                 break;
+            case (NodeMessageKind.UpgradePoll, [var number, ..]):
+                shard.Upgrades.OnPoll(peer, number);
+                break;
+            case (NodeMessageKind.UpgradePollReply, [var number, ..]):
+                shard.Upgrades.OnPollResponse(peer, number);
+                break;
             case (NodeMessageKind.Removed, [<= long.MaxValue and var index]):
                 loop.Removal.OnRemovalNotice(shard, new LogIndex((long)index));
                 break;

@@ -77,4 +77,10 @@ internal enum NodeMessageKind : byte
 
     /// <summary>To the leader: the sender applied a step of background work, and more remains. Payload: index i64.</summary>
     StepApplied = 17,
+
+    /// <summary>From the leader before an upgrade: checks that the receiver is still running. Payload: number u64.</summary>
+    UpgradePoll = 18,
+
+    /// <summary>To the leader: the response to an <c>UpgradePoll</c>. Payload: its number u64.</summary>
+    UpgradePollReply = 19,
 }

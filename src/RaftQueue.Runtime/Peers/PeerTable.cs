@@ -15,6 +15,7 @@ internal sealed class PeerTable(NodeShared node)
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, PeerAddress> _callers = [];
     private readonly Dictionary<NodeId, Handshake> _connected = [];
+    private readonly Dictionary<NodeId, byte> _maxClusterVersions = [];
 
     public bool IsConnected(NodeId peer) => HandshakeOf(peer) is not null;
 
@@ -24,8 +25,12 @@ internal sealed class PeerTable(NodeShared node)
             return _connected.GetValueOrDefault(peer);
     }
 
+    /// <summary>Returns the newest cluster version that a peer supported when it last connected, or null if it never did.</summary>
+    public byte? LastMaxClusterVersionOf(NodeId peer) => _maxClusterVersions.TryGetValue(peer, out byte max) ? max : null;
+
     public void Connected(NodeId peer, Handshake theirs)
     {
+        _maxClusterVersions[peer] = theirs.MaxClusterVersion;
         lock (_gate)
             _connected[peer] = theirs;
     }

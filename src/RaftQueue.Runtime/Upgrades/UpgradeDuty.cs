@@ -10,50 +10,102 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 {
+    private const long PollMicroseconds = 2_000_000;
+
     private (Term Term, LogIndex Index) _proposed;
+    private Poll? _poll;
+    private ulong _lastPollNumber = node.FirstNumber;
 
-    /// <summary>The version for the first entry of a new cluster: the newest that this node and its peers support.</summary>
+    /// <summary>
+    /// The version for the first entry of a new cluster: the newest that all members support. A member that has not connected
+    /// since this node started may run the previous release.
+    /// </summary>
     public byte InitialVersion =>
-        replica.Raft.Membership!.Voters.Select(MaxVersionOf).Where(static max => max != ClusterVersions.None).Min();
+        replica.Raft.Membership!.Voters.Min(voter =>
+            voter.Id == node.Self
+                ? node.Options.MaxClusterVersion
+                : replica.Loop.Peers.LastMaxClusterVersionOf(voter.Id) ?? ClusterVersions.Oldest
+        );
 
-    /// <summary>Follows another shard that has a higher version. Called in every iteration while this node leads.</summary>
+    /// <summary>
+    /// Proposes the version that another shard has, or that all members have confirmed. Called in every iteration while this
+    /// node leads.
+    /// </summary>
     public void Run(long nowMicroseconds)
     {
-        if (node.HighestClusterVersion > replica.Link.Applied.ClusterVersion)
-            Raise(node.HighestClusterVersion, nowMicroseconds);
+        AppliedView applied = replica.Link.Applied;
+        byte version = node.HighestClusterVersion;
+        if (OpenPoll(nowMicroseconds) is { } poll && AllMembersSupport(poll.Version) && !Unconfirmed(poll).Any())
+            version = Math.Max(version, poll.Version);
+        if (version <= applied.ClusterVersion || MayRise(applied) || !replica.Proposals.CanProposeAlone)
+            return;
+        _poll = null;
+        _proposed = (replica.Raft.Term, replica.Raft.LastIndex.Next);
+        // With a checkpoint at the upgrade, the previous release refuses the data directory before it joins the cluster.
+        replica.Proposals.ProposeAlone(CommandType.Checkpoint, CommandBodies.Empty, nowMicroseconds, version);
     }
 
-    /// <summary>Advances an upgrade to <paramref name="version"/> by one step. The caller repeats it until it is done.</summary>
+    /// <summary>
+    /// Advances an upgrade to <paramref name="version"/> by one step. The caller repeats it until it is done. A call that returns
+    /// <see cref="ClusterChangeResult.NoLeader"/> or <see cref="ClusterChangeResult.Unsupported"/> has no effect.
+    /// </summary>
     public ClusterChangeResult Raise(byte version, long nowMicroseconds)
     {
-        RaftNode raft = replica.Raft;
         AppliedView applied = replica.Link.Applied;
         if (applied.ClusterVersion >= version)
             return ClusterChangeResult.Done;
-        // A rejection must be definite, so wait for any entry that may still raise the version, including an earlier leader's.
-        if (applied.Term != raft.Term || (_proposed.Term == raft.Term && _proposed.Index > applied.Index))
+        if (applied.Term != replica.Raft.Term)
+            return ClusterChangeResult.NoLeader;
+        if (MayRise(applied) || version <= node.HighestClusterVersion)
             return ClusterChangeResult.InProgress;
-        if (version > node.HighestClusterVersion && !AllMembersSupport(version))
+        if (!AllMembersSupport(version))
             return ClusterChangeResult.Unsupported;
-        if (replica.Proposals.CanProposeAlone)
-        {
-            _proposed = (raft.Term, raft.LastIndex.Next);
-            // With a checkpoint at the upgrade, the previous release refuses the data directory before it joins the cluster.
-            replica.Proposals.ProposeAlone(CommandType.Checkpoint, CommandBodies.Empty, nowMicroseconds, version);
-        }
-
+        // A connection can outlive the process that sent its handshake, so every member must also respond now.
+        if (OpenPoll(nowMicroseconds) is not { } poll || poll.Version != version)
+            _poll = poll = new Poll(++_lastPollNumber, version, nowMicroseconds + PollMicroseconds);
+        foreach (NodeId member in Unconfirmed(poll))
+            NodeMessageCodec.Send(node, member, replica.Shard, NodeMessageKind.UpgradePoll, poll.Number);
         return ClusterChangeResult.InProgress;
     }
 
+    /// <summary>Responds to a leader's poll. The handshake of the connection states which versions this node supports.</summary>
+    public void OnPoll(NodeId leader, ulong number) =>
+        NodeMessageCodec.Send(node, leader, replica.Shard, NodeMessageKind.UpgradePollReply, number);
+
+    public void OnPollResponse(NodeId peer, ulong number)
+    {
+        if (_poll?.Number == number)
+            _poll.Confirmed.Add(peer);
+    }
+
+    /// <summary>Whether an entry that raises the version, including an earlier leader's, may be waiting to be applied.</summary>
+    private bool MayRise(AppliedView applied) =>
+        applied.Term != replica.Raft.Term || (_proposed.Term == replica.Raft.Term && _proposed.Index > applied.Index);
+
+    private Poll? OpenPoll(long nowMicroseconds) => nowMicroseconds < _poll?.EndsAtMicroseconds ? _poll : null;
+
+    private IEnumerable<NodeId> Unconfirmed(Poll poll) => Members().Where(id => id != node.Self && !poll.Confirmed.Contains(id));
+
     /// <summary>A disconnected member does not count as supporting the version, because it may have been downgraded.</summary>
     private bool AllMembersSupport(byte version) =>
-        replica.Loop.Shards.All(shard =>
-            shard.Raft.Membership is { } membership
-            && membership.Voters.Concat(membership.Learners).Concat(membership.Outgoing).All(member => MaxVersionOf(member) >= version)
-        );
+        replica.Loop.Shards.All(static shard => shard.Raft.Membership is not null)
+        && Members().All(member => MaxVersionOf(member) >= version);
 
-    private byte MaxVersionOf(MemberInfo member) =>
-        member.Id == node.Self
+    private IEnumerable<NodeId> Members() =>
+        replica
+            .Loop.Shards.Select(static shard => shard.Raft.Membership!)
+            .SelectMany(static membership => membership.Voters.Concat(membership.Learners).Concat(membership.Outgoing))
+            .Select(static member => member.Id)
+            .Distinct();
+
+    private byte MaxVersionOf(NodeId member) =>
+        member == node.Self
             ? node.Options.MaxClusterVersion
-            : replica.Loop.Peers.HandshakeOf(member.Id)?.MaxClusterVersion ?? ClusterVersions.None;
+            : replica.Loop.Peers.HandshakeOf(member)?.MaxClusterVersion ?? ClusterVersions.None;
+
+    /// <summary>A check that the members are running, and the members that have responded to it.</summary>
+    private sealed record Poll(ulong Number, byte Version, long EndsAtMicroseconds)
+    {
+        public HashSet<NodeId> Confirmed { get; } = [];
+    }
 }

@@ -6,7 +6,7 @@ namespace RaftQueue.Checkers.Model;
 public sealed record ModelMessage(ulong Number, ShardId From, ShardId To)
 {
     /// <summary>The index of the sender's log entry that created the message.</summary>
-    public long Index { get; set; }
+    public long Index { get; init; }
 
     public bool IsDelivered { get; set; }
 

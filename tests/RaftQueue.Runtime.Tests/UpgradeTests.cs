@@ -156,7 +156,11 @@ public sealed class UpgradeTests : IDisposable
             failure = Assert.Throws<NodeStartException>(() => _cluster.Start(_cluster[3])).InnerException;
         }
 
-        Assert.Contains($"the data has cluster version {New}", Assert.IsType<UnsupportedVersionException>(failure).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"the data has cluster version {New}",
+            Assert.IsType<UnsupportedVersionException>(failure).Message,
+            StringComparison.Ordinal
+        );
         _previousRelease.Remove(3);
         _cluster.Start(_cluster[3]);
         AwaitVersion(New);
@@ -204,7 +208,10 @@ public sealed class UpgradeTests : IDisposable
     private void Launch(int shards)
     {
         _cluster = new SimulatedCluster(3, shards, seed: 540, options =>
-            options with { MaxClusterVersion = _previousRelease.Contains(options.NodeId.Value) ? Old : New }
+            options with
+            {
+                MaxClusterVersion = _previousRelease.Contains(options.NodeId.Value) ? Old : New,
+            }
         );
         _cluster.StartAll();
     }

@@ -103,7 +103,12 @@ public sealed partial class JobModel
         (ModelJob Job, ModelDeadLetter Letter)? dead = null
     )
     {
-        var message = new ModelMessage(++_sequence, Shard, to) { Moved = moved, Dead = dead, Index = Index };
+        var message = new ModelMessage(++_sequence, Shard, to)
+        {
+            Moved = moved,
+            Dead = dead,
+            Index = Index,
+        };
         Sent.Add(message);
         _undelivered.Add(message.Number, message);
     }

@@ -93,7 +93,10 @@ internal sealed class BackupClient(SimulatedCluster cluster, SplitMix64 random, 
             RestoreChecker.Check(record with { BeforeBackup = before });
             restored.RequireVersionThenUpgrade(request.Name, versions.Max());
             if (versions.Min() < Releases.New)
-                RunTally.Count(tally.Upgrades, $"restored backups from {(versions.Max() < Releases.New ? "before" : "within")} the upgrade");
+                RunTally.Count(
+                    tally.Upgrades,
+                    $"restored backups from {(versions.Max() < Releases.New ? "before" : "within")} the upgrade"
+                );
             RunTally.Count(tally.Healed, "backups restored");
             RunTally.Count(tally.Healed, "messages pending in restored backups", record.Pending.Count);
         }

@@ -16,7 +16,10 @@ internal static class FaultGenerator
 {
     private const int HourMs = 3_600_000;
 
-    private static readonly FaultKind[] Kinds = [.. Enum.GetValues<FaultKind>().Except([FaultKind.CorruptState, .. Releases.FaultKinds])];
+    private static readonly FaultKind[] Kinds =
+    [
+        .. Enum.GetValues<FaultKind>().Except([FaultKind.CorruptState, .. Releases.FaultKinds]),
+    ];
 
     /// <summary>
     /// Generates fault schedules. Each consists of short fault sequences that start at random times in the run; FsCheck's size

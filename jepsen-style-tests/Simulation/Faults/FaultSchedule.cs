@@ -12,7 +12,8 @@ internal sealed record FaultSchedule(IReadOnlyList<FaultEvent> Events)
     /// Generates the fault schedule for a seed from the run's parameters in <c>plan</c>. Each fault pattern that is picked draws
     /// from its own random stream, numbered by the pattern's position in the schedule.
     /// </summary>
-    public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) => new UpgradeFaultGenerator(plan, streams).AddTo(new SeededFaultGenerator(plan, streams).All());
+    public static FaultSchedule Draw(SeedPlan plan, RandomStreams streams) =>
+        new UpgradeFaultGenerator(plan, streams).AddTo(new SeededFaultGenerator(plan, streams).All());
 
     public static FaultSchedule Parse(string text) =>
         new([

@@ -243,8 +243,7 @@ internal static class DirectedScenarios
 
     private static IEnumerable<FaultEvent> RolledForward(params int[] numbers) =>
         numbers.SelectMany(number =>
-            (FaultEvent[])
-                [new(0, FaultKind.InstallNewRelease, Node(number)), new(0, FaultKind.Die, Node(number), DurationMs: 20)]
+            (FaultEvent[])[new(0, FaultKind.InstallNewRelease, Node(number)), new(0, FaultKind.Die, Node(number), DurationMs: 20)]
         );
 
     private static FaultTarget Node(int number) => FaultTarget.Node(number);

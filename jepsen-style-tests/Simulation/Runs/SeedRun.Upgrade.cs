@@ -59,7 +59,9 @@ internal sealed partial class SeedRun
         {
             string outcome = request.Outcome switch
             {
-                { Result: ClusterChangeResult.Done } done => done.Version == Releases.New ? "completed" : "for the previous version",
+                { Result: ClusterChangeResult.Done } done => done.Version == Releases.New
+                    ? "completed"
+                    : "for the previous version",
                 { Result: ClusterChangeResult.Unsupported } => "rejected as unsupported",
                 { Result: ClusterChangeResult.NoLeader } => "rejected without a leader",
                 _ => "with an unknown outcome",

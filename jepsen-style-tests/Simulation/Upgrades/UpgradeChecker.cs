@@ -94,7 +94,8 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
     }
 
     /// <summary>Returns the version that the committed log gives a shard at an index.</summary>
-    public byte VersionAt(ShardId shard, LogIndex index) => index.Value >= RaisedAt(shard.Value) ? Releases.New : Releases.Previous;
+    public byte VersionAt(ShardId shard, LogIndex index) =>
+        index.Value >= RaisedAt(shard.Value) ? Releases.New : Releases.Previous;
 
     /// <summary>Checks the whole run.</summary>
     public void Check(IReadOnlyList<UpgradeRequest> requests, GroundTruth truth)
@@ -130,7 +131,11 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
 
     /// <summary>Returns the index of the first committed entry that gives a shard the new version.</summary>
     private long RaisedAt(int shard) =>
-        _proposals.Where(each => each.Shard == shard && IsCommitted(each)).Select(each => each.Entry.Index.Value).Append(Never).Min();
+        _proposals
+            .Where(each => each.Shard == shard && IsCommitted(each))
+            .Select(each => each.Entry.Index.Value)
+            .Append(Never)
+            .Min();
 
     /// <summary>Checks that the version changed on every node exactly at the entry that raises it.</summary>
     private void CheckAppliedVersions(ShardGroundTruth shard)

@@ -67,7 +67,12 @@ internal sealed class ClusterChanges(NodeShared node)
             return;
         ClusterChangeResult result = ClusterChangeStep.Execute(
             shard,
-            new ClusterChange(kind, target) { Peer = address, Http = http, ClusterVersion = (byte)target.Value },
+            new ClusterChange(kind, target)
+            {
+                Peer = address,
+                Http = http,
+                ClusterVersion = (byte)target.Value,
+            },
             nowMicroseconds
         );
         NodeMessageCodec.Send(node, peer, shard.Shard, NodeMessageKind.ChangeReply, number, (ulong)result);
@@ -137,7 +142,10 @@ internal sealed class ClusterChanges(NodeShared node)
         if (result is ClusterChangeResult.NoLeader or ClusterChangeResult.Unsupported)
             pending.UnrejectedAttempts--;
         // The entry of an upgrade that was in progress may still be committed, even if its leader is gone.
-        if (result == ClusterChangeResult.NoLeader && pending is { Change.Kind: ClusterChangeKind.Upgrade, Last: ClusterChangeResult.InProgress })
+        if (
+            result == ClusterChangeResult.NoLeader
+            && pending is { Change.Kind: ClusterChangeKind.Upgrade, Last: ClusterChangeResult.InProgress }
+        )
             return;
         pending.Last = result;
         // A newly elected leader may not have heard from its followers yet, so these rejections are final only if they persist.

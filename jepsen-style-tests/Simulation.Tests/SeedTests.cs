@@ -34,6 +34,8 @@ public sealed class SeedTests(ITestOutputHelper output)
             Assert.InRange(totals.Tally.NetworkEffects.RunsWith(kind), 1, totals.Passed - 1)
         );
         Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients continue while only a majority is healed");
+        string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
+        Assert.All(events, what => Assert.Equal(Releases.HasPrevious, totals.Tally.Upgrades.GetValueOrDefault(what) > 0));
     }
 
     /// <summary>

@@ -60,8 +60,8 @@ internal sealed class RestoredCluster : IDisposable
     {
         bool isRestored = TryRestore(release);
         Require.That(
-            isRestored == versions.Max() <= release,
-            $"P18: {name} has version {versions.Max()}, but the release of version {release} {(isRestored ? "restores" : "refuses")} it"
+            isRestored == (versions.Max() <= release),
+            $"P18: {name} has version {versions.Max()}, but release {release} {(isRestored ? "restores" : "refuses")} it"
         );
         Require.That(isRestored || TryRestore(Releases.New), $"P18: the new release refuses {name}");
         _cluster[1].InstalledRelease = Releases.New;

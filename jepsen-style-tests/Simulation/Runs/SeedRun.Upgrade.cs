@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The phase that completes the rolling upgrade, after the faults have ended and all nodes run the new release.</summary>
+/// <summary>The phase that completes the upgrade, after the faults have ended and all nodes run the new release.</summary>
 internal sealed partial class SeedRun
 {
     private const int MaxUpgradeRequests = 50;

@@ -3,7 +3,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.Simulation;
 
-/// <summary>The two releases that a simulated node can run, each identified by the newest cluster version that it supports.</summary>
+/// <summary>The two releases that a node can run, each identified by the newest cluster version that it supports.</summary>
 internal static class Releases
 {
     public static byte Previous => ClusterVersions.Oldest;

@@ -152,7 +152,7 @@ internal sealed class UpgradeChecker(SimulatedCluster cluster, IReadOnlyList<Com
         );
     }
 
-    /// <summary>Checks that no message that was created at the new version arrived before its receiver had that version.</summary>
+    /// <summary>Checks that no message that was created at the new version reached a shard at the previous one.</summary>
     private void CheckMessages(ShardGroundTruth receiver, GroundTruth truth)
     {
         HashSet<(ShardId, ulong)> early =

@@ -34,7 +34,7 @@ internal sealed class UpgradeFaultGenerator(SeedPlan plan, RandomStreams streams
         ]);
     }
 
-    /// <summary>Restarts every node with the new release, sometimes while the cluster is still forming. Returns the end.</summary>
+    /// <summary>Restarts every node with the new release, sometimes during the bootstrap. Returns when that ends.</summary>
     private long RollOut()
     {
         bool isEarly = OneIn(8);

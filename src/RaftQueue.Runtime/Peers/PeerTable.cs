@@ -25,7 +25,7 @@ internal sealed class PeerTable(NodeShared node)
             return _connected.GetValueOrDefault(peer);
     }
 
-    /// <summary>Returns the newest cluster version that a peer supported when it last connected, or null if it never did.</summary>
+    /// <summary>Returns the newest cluster version in a peer's last handshake, or null if it has never connected.</summary>
     public byte? LastMaxClusterVersionOf(NodeId peer) => _maxClusterVersions.TryGetValue(peer, out byte max) ? max : null;
 
     public void Connected(NodeId peer, Handshake theirs)

@@ -13,6 +13,7 @@ public sealed class UpgradeTests : IDisposable
 
     private readonly HashSet<int> _previousRelease = [1, 2, 3];
     private SimulatedCluster _cluster = null!;
+    private int _maxOpenReads = 1_000;
 
     public void Dispose() => _cluster.Dispose();
 
@@ -115,6 +116,14 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
+    public void AnUpgradeIsConfirmedEvenIfANodeAllowsFewerReadsThanItHasShards()
+    {
+        _maxOpenReads = 1;
+        StartUpdated(shards: 4);
+        Assert.All(_cluster.Nodes, via => Assert.Equal(ClusterChangeResult.Done, Upgrade(via).Result));
+    }
+
+    [Fact]
     public void AMemberThatHasNotJoinedYetPreventsTheUpgrade()
     {
         StartUpdated(shards: 2);
@@ -211,6 +220,7 @@ public sealed class UpgradeTests : IDisposable
             options with
             {
                 MaxClusterVersion = _previousRelease.Contains(options.NodeId.Value) ? Old : New,
+                MaxOpenReads = _maxOpenReads,
             }
         );
         _cluster.StartAll();

@@ -25,7 +25,7 @@ internal sealed partial class SeedRun
         RunTally.Count(Tally.Upgrades, isUpgraded ? "runs upgraded during the faults" : "runs upgraded after the faults");
         SimulatedNode node = _cluster.Nodes[(int)_streams.Open("last upgrade").NextBelow(Plan.Nodes)];
         ClusterUpgrade outcome = Upgrade(node);
-        // The confirmation needs a read, and reads that clients abandoned may still use up the node's limit.
+        // The confirmation may need a read, and reads that clients abandoned may still use up the node's limit.
         for (int sent = 1; outcome.Result == ClusterChangeResult.InProgress && sent < MaxUpgradeRequests; sent++)
         {
             _cluster.RunFor(500);

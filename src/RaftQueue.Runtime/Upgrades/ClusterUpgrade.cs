@@ -22,23 +22,30 @@ public sealed record ClusterUpgrade(ClusterChangeResult Result, byte Version)
             .Max();
         var change = new ClusterChange(ClusterChangeKind.Upgrade, NodeId.None) { ClusterVersion = version };
         // Only the first shard decides, so that a rejection means that no shard has changed.
-        ClusterChangeResult first = await ChangeAsync(node, node.Shards[0], change).ConfigureAwait(false);
+        ClusterChangeResult first = await node.ChangeAsync(node.Shards[0], change).ConfigureAwait(false);
         if (first != ClusterChangeResult.Done)
             return new ClusterUpgrade(first, version);
-        ClusterChangeResult[] others = await Task.WhenAll(node.Shards.Skip(1).Select(shard => ChangeAsync(node, shard, change)))
+        ClusterChangeResult[] others = await Task.WhenAll(node.Shards.Skip(1).Select(shard => node.ChangeAsync(shard, change)))
             .ConfigureAwait(false);
-        bool isDone = Array.TrueForAll(others, static result => result == ClusterChangeResult.Done);
+        bool isDone =
+            Array.TrueForAll(others, static result => result == ClusterChangeResult.Done)
+            && await CatchUpAsync(node, version).ConfigureAwait(false);
         return new ClusterUpgrade(isDone ? ClusterChangeResult.Done : ClusterChangeResult.InProgress, version);
     }
 
-    /// <summary>Changes one shard, and lets this node apply the change, so that its status shows the new version.</summary>
-    private static async Task<ClusterChangeResult> ChangeAsync(Node node, ShardId shard, ClusterChange change)
+    /// <summary>Lets this node apply the upgrade, so that its status shows the new version. Returns false if it cannot.</summary>
+    private static async Task<bool> CatchUpAsync(Node node, byte version)
     {
-        ClusterChangeResult result = await node.ChangeAsync(shard, change).ConfigureAwait(false);
-        if (result != ClusterChangeResult.Done)
-            return result;
-        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true)
-            .ConfigureAwait(false);
-        return read.Decided ? result : ClusterChangeResult.InProgress;
+        foreach (ShardApply shard in node.Parts.Applies)
+        {
+            if (shard.Link.Applied.ClusterVersion >= version)
+                continue;
+            ReadOutcome read = await node.ReadAsync(shard.Shard, ReadConsistency.Linearizable, 0, static (_, _, _) => true)
+                .ConfigureAwait(false);
+            if (!read.Decided)
+                return false;
+        }
+
+        return true;
     }
 }

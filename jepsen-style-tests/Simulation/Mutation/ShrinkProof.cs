@@ -34,18 +34,20 @@ internal static class ShrinkProof
     private static bool Holds(Mutant mutant, Action<string> report)
     {
         int runs = 0;
+        RunVerdict Check(RunCase run)
+        {
+            runs++;
+            return MutantSuite.RunWith(mutant, run);
+        }
+
         PropertyFailure? failure = null;
         for (ulong replay = 1; replay <= MaxRuns && failure is null; replay++)
         {
             // Skip a generated run that has too few faults to demonstrate shrinking. This minimum applies only to the initial
             // run, not to its shrunk versions.
-            if (RunProperty.Draw(replay).Schedule.Events.Count < MinInitialFaults)
+            if (RunProperty.Draw(replay, mayMixReleases: false).Schedule.Events.Count < MinInitialFaults)
                 continue;
-            failure = RunProperty.FindFailure(replay, MaxShrinkingRuns, run =>
-            {
-                runs++;
-                return MutantSuite.RunWith(mutant, run);
-            });
+            failure = RunProperty.FindFailure(replay, MaxShrinkingRuns, Check, mayMixReleases: false);
         }
 
         if (failure is null)

@@ -19,10 +19,10 @@ internal static class RunGenerator
         from plan in WithLimits(shape with { NetworkConditions = network })
         from load in Workloads(plan)
         from faults in FaultGenerator.Schedules(plan)
-        select WithReleases(new RunCase((ulong)seed, plan, load, faults));
+        select new RunCase((ulong)seed, plan, load, faults);
 
     /// <summary>Adds a rolling upgrade to some runs. Its steps depend on each other, so they come from the run's seed.</summary>
-    private static RunCase WithReleases(RunCase run)
+    public static RunCase WithReleases(RunCase run)
     {
         var streams = new RandomStreams(run.Seed);
         SeedPlan plan = run.Plan with { MixesReleases = Releases.AreMixedIn(streams) };

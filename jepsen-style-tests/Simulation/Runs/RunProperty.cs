@@ -11,17 +11,24 @@ internal static class RunProperty
 {
     private const int MaxSize = 60;
 
-    private static readonly Arbitrary<RunCase> Runs = Arb.From(RunGenerator.Runs(), Shrinker.Smaller);
+    private static readonly Arbitrary<RunCase> RunsOfOneRelease = Arb.From(RunGenerator.Runs(), Shrinker.Smaller);
+
+    private static readonly Arbitrary<RunCase> Runs = Arb.From(
+        RunGenerator.Runs().Select(RunGenerator.WithReleases),
+        Shrinker.Smaller
+    );
 
     /// <summary>Returns the run that FsCheck generates from the seed <c>replay</c>.</summary>
-    public static RunCase Draw(ulong replay)
+    public static RunCase Draw(ulong replay, bool mayMixReleases = true)
     {
         RunCase? generated = null;
-        FindFailure(replay, 1, run =>
+        RunVerdict Keep(RunCase run)
         {
             generated = run;
             return RunVerdict.Passed;
-        });
+        }
+
+        FindFailure(replay, 1, Keep, mayMixReleases);
         return generated!;
     }
 
@@ -32,7 +39,13 @@ internal static class RunProperty
     /// <param name="replay">FsCheck's seed; the same number always generates the same run.</param>
     /// <param name="maxRuns">The number of runs after which shrinking stops.</param>
     /// <param name="check">Executes and checks one run.</param>
-    public static PropertyFailure? FindFailure(ulong replay, int maxRuns, Func<RunCase, RunVerdict> check)
+    /// <param name="mayMixReleases">False omits the rolling upgrade that some runs have.</param>
+    public static PropertyFailure? FindFailure(
+        ulong replay,
+        int maxRuns,
+        Func<RunCase, RunVerdict> check,
+        bool mayMixReleases = true
+    )
     {
         PropertyFailure? found = null;
         int runs = 0;
@@ -58,7 +71,7 @@ internal static class RunProperty
             .WithEndSize(size)
             .WithRunner(Silent.Instance)
             .WithReplay(replay, (2 * replay) + 1);
-        Prop.ForAll(Runs, Holds).Check(config);
+        Prop.ForAll(mayMixReleases ? Runs : RunsOfOneRelease, Holds).Check(config);
         return found;
     }
 

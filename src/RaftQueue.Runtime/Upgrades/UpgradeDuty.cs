@@ -1,4 +1,3 @@
-using RaftQueue.Consensus;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 

@@ -159,6 +159,7 @@ public sealed class FaultTests
             FaultGapMs = 300,
             Weights = [.. patterns.Select(pattern => (pattern, 1))],
             SkewedClocks = [1],
+            MixesReleases = false,
             NetworkConditions = new NetworkConditions(),
         };
         return RunCase.Draw(seed, plan) with { Workload = new Workload(1, 4, 2, 20, 20) };

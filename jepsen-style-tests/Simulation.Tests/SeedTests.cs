@@ -34,6 +34,8 @@ public sealed class SeedTests(ITestOutputHelper output)
             Assert.InRange(totals.Tally.NetworkEffects.RunsWith(kind), 1, totals.Passed - 1)
         );
         Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients continue while only a majority is healed");
+        string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
+        Assert.All(events, what => Assert.Equal(Releases.HasPrevious, totals.Tally.Upgrades.GetValueOrDefault(what) > 0));
     }
 
     /// <summary>
@@ -45,6 +47,8 @@ public sealed class SeedTests(ITestOutputHelper output)
     public async Task DeterminismASeedIsTheSameRunInEveryProcess()
     {
         HashSet<FaultKind> missing = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.LoseMessages)];
+        if (!Releases.HasPrevious)
+            missing.ExceptWith(Releases.FaultKinds);
         for (ulong seed = 1; missing.Count > 0 && seed <= 500; seed++)
         {
             FaultSchedule schedule = FaultSchedule.Draw(SeedPlan.Draw(new RandomStreams(seed)), new RandomStreams(seed));

@@ -24,6 +24,7 @@ internal static class Shapes
                 Weights = [.. patterns.GroupBy(pattern => pattern).Select(group => (group.Key, group.Count()))],
                 SkewedClocks = [1],
                 SlowNodes = [],
+                MixesReleases = false,
                 NetworkConditions =
                     seed % 2 == 0
                         ? new NetworkConditions()
@@ -151,6 +152,14 @@ internal static class Shapes
         {
             RunCase run = shape(seed);
             return run with { Plan = run.Plan with { Shards = 3 }, Workload = run.Workload with { Shards = 3 } };
+        };
+
+    /// <summary>Starts every node on the previous release.</summary>
+    public static Func<ulong, RunCase> OnPreviousRelease(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Plan = run.Plan with { MixesReleases = true } };
         };
 
     /// <summary>Uses clients that barely pause between calls.</summary>

@@ -21,6 +21,14 @@ internal static class RunGenerator
         from faults in FaultGenerator.Schedules(plan)
         select new RunCase((ulong)seed, plan, load, faults);
 
+    /// <summary>Adds a rolling upgrade to some runs. Its steps depend on each other, so they come from the run's seed.</summary>
+    public static RunCase WithReleases(RunCase run)
+    {
+        var streams = new RandomStreams(run.Seed);
+        SeedPlan plan = run.Plan with { MixesReleases = Releases.AreMixedIn(streams) };
+        return run with { Plan = plan, Schedule = new UpgradeFaultGenerator(plan, streams).AddTo(run.Schedule) };
+    }
+
     private static Gen<SeedPlan> Shapes() =>
         from nodes in Gen.Elements(3, 3, 5)
         from shards in Gen.Elements(1, 1, 3)

@@ -86,6 +86,9 @@ internal sealed record SeedPlan
     /// </summary>
     public bool CorruptsState { get; init; }
 
+    /// <summary>Whether every node starts on the previous release and the cluster is upgraded during the run.</summary>
+    public bool MixesReleases { get; init; }
+
     public static SeedPlan Draw(RandomStreams streams)
     {
         SplitMix64 random = streams.Open("plan");
@@ -117,6 +120,7 @@ internal sealed record SeedPlan
             SlowNodes = DrawSlowNodes(nodes, streams.Open("timeouts")),
             SkewedClocks = GenerateSkewedClocks(nodes, random),
             CorruptsState = streams.Open("spoiled state").NextBelow(12) == 0,
+            MixesReleases = Releases.AreMixedIn(streams),
         };
     }
 
@@ -134,7 +138,8 @@ internal sealed record SeedPlan
         + $"{MaxPendingRequests} requests, {MaxPendingBytes} bytes, {MaxLeaseWaiters} waiting leases, {MaxOpenReads} "
         + $"reads, {MaxQueuedBytes} bytes per connection, "
         + $"{(RepliesFromMemory ? "quorum-memory, " : "")}{(HealsMajorityFirst ? "a majority heals first, " : "")}"
-        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{NetworkConditions}, "
+        + $"{(CorruptsState ? "a bit flips in a state, " : "")}{(MixesReleases ? "mixed releases, " : "")}"
+        + $"{NetworkConditions}, "
         + (SlowNodes.Count > 0 ? $"long timeouts on {string.Join(' ', SlowNodes)}, " : "")
         + $"skewed clocks {string.Join(' ', SkewedClocks)}, a fault every {FaultGapMs} ms from "
         + string.Join(' ', Weights.Where(pair => pair.Weight > 0).Select(pair => $"{pair.Pattern}:{pair.Weight}"));

@@ -101,6 +101,12 @@ internal static class NodeMessage
             case (NodeMessageKind.ChangeReply, [var number, var result, ..]):
                 loop.Changes.OnResponse(number, ResultOf(result));
                 return true;
+            case (NodeMessageKind.UpgradePoll, [var number, ..]):
+                shard.Upgrades.OnPoll(peer, number);
+                return true;
+            case (NodeMessageKind.UpgradePollReply, [var number, ..]):
+                shard.Upgrades.OnPollResponse(peer, number);
+                return true;
             case (NodeMessageKind.Removed, [<= long.MaxValue and var index, ..]):
                 loop.Removal.OnRemovalNotice(shard, new LogIndex((long)index));
                 return true;

@@ -55,6 +55,7 @@ public sealed class NewerPeerTests : IDisposable
         Exchange(_leader, NodeMessageKind.Waiting, [Number], [], NodeMessageKind.WaitingReply, [Number]);
         Exchange(_leader, NodeMessageKind.Change, [Number, 3, 8, 0], [(byte)'\n'], NodeMessageKind.ChangeReply, [Number, 3]);
         Exchange(_leader, NodeMessageKind.Change, [Number, 4, 0, 99], [(byte)'\n'], NodeMessageKind.ChangeReply, [Number, 10]);
+        Exchange(_follower, NodeMessageKind.UpgradePoll, [Number], [], NodeMessageKind.UpgradePollReply, [Number]);
         Exchange(_follower, NodeMessageKind.Commands, [], command, NodeMessageKind.Rejected, [1, Number]);
 
         void Exchange(
@@ -111,8 +112,9 @@ public sealed class NewerPeerTests : IDisposable
         Assert.Equal(CommandOutcome.NotApplied(default, NotAppliedReason.Overloaded), _cluster.Await(enqueue, "the rejection"));
     }
 
-    /// <summary>The last case is a change that was in progress (1) when its leader stepped down (2).</summary>
+    /// <summary>Besides unknown results, this covers no response, and a leader that accepts (1) and steps down (2).</summary>
     [Theory]
+    [InlineData]
     [InlineData(99)]
     [InlineData(256)]
     [InlineData(1, 2)]

@@ -31,6 +31,8 @@ public sealed class RecordedBytesTests
         (NodeMessageKind.ChangeReply, 2, false, "0f0200000000" + Two),
         (NodeMessageKind.Removed, 1, false, "100100000000" + One),
         (NodeMessageKind.StepApplied, 1, false, "110100000000" + One),
+        (NodeMessageKind.UpgradePoll, 1, false, "120100000000" + One),
+        (NodeMessageKind.UpgradePollReply, 1, false, "130100000000" + One),
     ];
 
     [Fact]

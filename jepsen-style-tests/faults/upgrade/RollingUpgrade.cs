@@ -221,7 +221,9 @@ internal sealed class RollingUpgrade : IDisposable
 
     private void ExpectRejectedCheck(string what, string path)
     {
-        using Process check = Process.Start(new ProcessStartInfo(_previous, ["check", path]) { RedirectStandardOutput = true })!;
+        using Process check = Process.Start(
+            new ProcessStartInfo(_previous, ["check", path]) { RedirectStandardOutput = true, UseShellExecute = false }
+        )!;
         string output = check.StandardOutput.ReadToEnd();
         check.WaitForExit();
         _checks.That(

@@ -45,7 +45,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// Returns whether the applied cluster version has this type of command. Any other command would stop every node that applies
     /// it, so it must wait or be rejected.
     /// </summary>
-    public bool IsSupported(CommandType type) => type.ExistsIn(Math.Max(replica.Link.Applied.ClusterVersion, ClusterVersions.Oldest));
+    public bool IsSupported(CommandType type) =>
+        type.ExistsIn(Math.Max(replica.Link.Applied.ClusterVersion, ClusterVersions.Oldest));
 
     public void Add(PendingRequest request) =>
         Add(new WaitingCommand(request.Type, node.Incarnation, node.Self, request.Number, request.Body, request));

@@ -22,9 +22,7 @@ public static class RaftQueueRestore
         }
         catch (UnsupportedVersionException exception)
         {
-            Console.Error.WriteLine(
-                $"raftqueue: '{file}' cannot be restored: {exception.Message}"
-            );
+            Console.Error.WriteLine($"raftqueue: '{file}' cannot be restored: {exception.Message}");
             return 2;
         }
         catch (Exception exception)

@@ -56,7 +56,8 @@ internal static class CheckCommand
             Report("result", "ok", json);
             return ExitCode.Success;
         }
-        catch (Exception unusable) when (unusable is BackupCorruptException or UnsupportedFormatException or UnsupportedVersionException)
+        catch (Exception unusable)
+            when (unusable is BackupCorruptException or UnsupportedFormatException or UnsupportedVersionException)
         {
             Report("problem", unusable.Message, json);
             Report("result", "1 problem", json);

@@ -193,7 +193,7 @@ public sealed class HistoryVerifierTests
             )[0]
             .Finding;
 
-    private static LogEntry Start(long term, long index) => ShardLogBuilder.Empty(term, index);
+    private static LogEntry Start(long term, long index) => ShardLogBuilder.TermStart(term, index);
 
     private static byte[] Status(int node, string role, long term, long index, string hash) =>
         Encoding.UTF8.GetBytes(

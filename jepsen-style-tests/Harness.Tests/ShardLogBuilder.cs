@@ -14,23 +14,18 @@ namespace RaftQueue.Harness.Tests;
 /// </summary>
 internal sealed class ShardLogBuilder
 {
-    private readonly List<LogEntry> _entries = [Empty(1, 1)];
+    private readonly List<LogEntry> _entries = [TermStart(1, 1)];
 
     /// <summary>The log built so far, keyed by node id, as if nodes 1 and 2 both had it.</summary>
     public IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> Nodes =>
         new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = _entries, [2] = _entries };
 
-    /// <summary>Returns an entry without commands. It sets the cluster version, so it can be the first of a log.</summary>
-    public static LogEntry Empty(long term, long index) =>
-        LogEntry.Seal(
-            default,
-            new Term(term),
-            new LogIndex(index),
-            1_000 * index,
-            new byte[EntryHeader.Size],
-            0,
-            ClusterVersions.Newest
-        );
+    /// <summary>Returns an entry that starts a term. It sets the cluster version, so it can be the first of a log.</summary>
+    public static LogEntry TermStart(long term, long index)
+    {
+        byte[] entry = LogEntry.TermStart(default, new Term(term), new LogIndex(index), 0).Bytes.ToArray();
+        return LogEntry.Seal(default, new Term(term), new LogIndex(index), 1_000 * index, entry, 1, ClusterVersions.Newest);
+    }
 
     /// <summary>Appends an enqueue of one job to queue q and returns its index.</summary>
     public int Enqueue(string payload, string mark)

@@ -35,7 +35,9 @@ public sealed partial class RaftQueueClient
     /// Raises the cluster version to the newest that the members support, and returns it. Call this after every node has been
     /// updated. It cannot be undone: the previous release can no longer read the data.
     /// </summary>
-    /// <exception cref="RaftQueueException">A member is unreachable or runs the previous release (<c>wrong_state</c>).</exception>
+    /// <exception cref="RaftQueueException">
+    /// A member is unreachable or runs the previous release (<c>wrong_state</c>).
+    /// </exception>
     public async Task<int> UpgradeClusterAsync(CancellationToken cancellationToken = default)
     {
         var request = new ApiRequest(HttpMethod.Post, "v1/cluster/upgrade");

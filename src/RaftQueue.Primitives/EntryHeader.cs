@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 namespace RaftQueue.Primitives;
 
 /// <summary>
-/// The little-endian header of <see cref="Size"/> bytes at the start of every log entry: format u8, cluster version u8, shard u16,
-/// command count u32, term i64, index i64, timestamp i64 (Unix ms), length u32 (of the commands that follow) and CRC32C u32 (of
-/// the preceding 36 bytes and the commands). An entry has the same bytes on disk, on the wire and when it is applied. The stored
-/// layout equals the in-memory layout.
+/// The little-endian header of <see cref="Size"/> bytes at the start of every log entry: format u8, cluster version u8, shard
+/// u16, command count u32, term i64, index i64, timestamp i64 (Unix ms), length u32 (of the commands that follow) and CRC32C u32
+/// (of the preceding 36 bytes and the commands). An entry has the same bytes on disk, on the wire and when it is applied. The
+/// stored layout equals the in-memory layout.
 /// </summary>
 /// <remarks>
 /// <c>ClusterVersion</c> is the version that the entry introduces, or <see cref="ClusterVersions.None"/> in an ordinary entry. It

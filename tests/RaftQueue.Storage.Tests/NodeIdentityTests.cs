@@ -158,7 +158,7 @@ public sealed class NodeIdentityTests
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 
-        Assert.Contains("'raftqueue-directory-0'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
+        Assert.Contains("'raftqueue-directory-99'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
         CheckReport report = StorageCheck.Check(disk, "/node", _ => { });
         Assert.Contains("'raftqueue-directory-0'", Assert.Single(report.Problems), StringComparison.Ordinal);
         Assert.Empty(report.Logs);

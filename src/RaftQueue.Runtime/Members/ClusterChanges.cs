@@ -166,7 +166,7 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         lock (_gate)
             _open.Remove(pending);
-        // An attempt without a response may have taken effect. An upgrade cannot be undone, so any rejection of it must be certain.
+        // An attempt without a response may have taken effect. An upgrade cannot be undone, so its rejection must be certain.
         bool mustBeCertain = result == ClusterChangeResult.NoLeader || pending.Change.Kind == ClusterChangeKind.Upgrade;
         if (result != ClusterChangeResult.Done && mustBeCertain && pending.UnrejectedAttempts > 0)
             result = ClusterChangeResult.InProgress;

@@ -18,7 +18,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
     public void Connected(NodeId peer, Handshake theirs)
     {
         node.Log.Info(
-            $"node {peer} is connected, version {theirs.ReleaseVersion}, incarnation {theirs.Incarnation}{(theirs.Blank ? ", blank" : "")}"
+            $"node {peer} is connected, version {theirs.ReleaseVersion}, incarnation {theirs.Incarnation}"
+                + (theirs.Blank ? ", blank" : "")
         );
         LogDifferentTimeouts(theirs);
         replica.Post(now =>

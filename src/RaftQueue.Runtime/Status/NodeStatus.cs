@@ -15,7 +15,7 @@ public sealed record NodeStatus(
     public bool IsDiskFull { get; init; }
 
     /// <summary>
-    /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state yet.
+    /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state.
     /// </summary>
     public byte ClusterVersion { get; init; }
 }

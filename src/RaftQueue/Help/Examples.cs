@@ -97,7 +97,7 @@ internal static class Examples
             "raftqueue cluster remove 2",
             "raftqueue cluster remove 2 --server http://127.0.0.1:8003",
         ],
-        ["raftqueue cluster upgrade"] = ["raftqueue cluster upgrade"],
+        ["raftqueue cluster upgrade"] = ["raftqueue cluster upgrade", "raftqueue cluster upgrade --server http://node1:8080"],
         ["raftqueue cluster leader"] = ["raftqueue cluster leader 2", "raftqueue cluster leader 2 --shard 0"],
         ["raftqueue backup"] =
         [

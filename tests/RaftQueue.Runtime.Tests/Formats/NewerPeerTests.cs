@@ -67,6 +67,7 @@ public sealed class NewerPeerTests : IDisposable
             ulong[] expected
         )
         {
+            _sent.Clear();
             Deliver(to, FrameKind.Forward, ForwardBytes.Of(kind, numbers, data, isExtended));
             ForwardBytes.AssertFrozen(ForwardBytes.Of(reply, expected), AwaitSent(to, reply));
         }

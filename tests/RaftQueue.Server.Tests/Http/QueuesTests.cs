@@ -180,7 +180,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         await node.Http.PostAsync("/v1/queues/c/jobs", "{}");
         Reply reply = await node.Http.GetReplyAsync("/v1/cluster");
         Assert.Equal(
-            ["clusterId", "nodeId", "version", "durability", "diskFull", "shards", "loops"],
+            ["clusterId", "nodeId", "version", "clusterVersion", "durability", "diskFull", "shards", "loops"],
             reply.Json.AsObject().Select(member => member.Key)
         );
         Assert.Equal(("test", 1), (reply.Json["clusterId"]!.GetValue<string>(), reply.Json["nodeId"]!.GetValue<int>()));
@@ -204,7 +204,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         );
         Assert.Equal(("leader", 1), (shard["role"]!.GetValue<string>(), shard["leader"]!.GetValue<int>()));
         Assert.Equal(
-            ["id", "http", "role", "matchIndex", "lagMs", "reachable"],
+            ["id", "http", "role", "matchIndex", "lagMs", "reachable", "version", "maxClusterVersion"],
             shard["members"]![0]!.AsObject().Select(member => member.Key)
         );
         Assert.Equal(

@@ -15,7 +15,8 @@ export function Cluster() {
   const isLost = connection.unreachableSince !== null;
   return html`
     <${Heading} title="Cluster"><span
-      class="quiet">${cluster.clusterId}, cluster version ${cluster.clusterVersion ?? 'unknown'}, as seen by node ${cluster.nodeId}</span><//>
+      class="quiet">${cluster.clusterId}, cluster version ${cluster.clusterVersion ?? 'unknown'},
+      ${' '}as seen by node ${cluster.nodeId}</span><//>
     <div role="status">
       ${found.map(({ title, advice, bad }) =>
         html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}

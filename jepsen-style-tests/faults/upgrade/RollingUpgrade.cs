@@ -42,20 +42,25 @@ internal sealed class RollingUpgrade : IDisposable
         await _orders.StartAsync();
         await StepAsync("all nodes run the previous release", leader: 2);
 
-        await RestartAsync(1, _current);
+        Restart(1, _current);
         await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
         await StepAsync("node 1 leads the previous release", leader: 1);
         await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
 
-        await RestartAsync(3, _previous, losesData: true);
-        await RestartAsync(2, _current, losesData: true);
-        await StepAsync("nodes 3 and 2 lose their data and fetch it, each with another release", leader: 3);
+        Restart(3, _previous, losesData: true);
+        await StepAsync("node 3 loses its data and rejoins with the previous release", leader: 3);
+        Restart(2, _current, losesData: true);
+        await StepAsync("node 2 loses its data and rejoins with this release", leader: 2);
+        _checks.That(
+            "both nodes fetched a checkpoint",
+            _nodes[1..].All(node => Log(node).Contains(" installed, ", StringComparison.Ordinal))
+        );
         await ExpectRejectedUpgradeAsync(via: 3, blockedBy: [3]);
 
-        await RestartAsync(1, _previous, signal: Signals.Kill);
+        Restart(1, _previous, signal: Signals.Kill);
         await StepAsync("node 1 is killed and rolled back", leader: 1);
-        await RestartAsync(1, _current);
-        await RestartAsync(3, _current);
+        Restart(1, _current);
+        Restart(3, _current);
         await StepAsync("all nodes run this release", leader: 2);
         await ExpectVersionAsync("the cluster version has not risen by itself", ClusterVersions.Oldest);
 
@@ -91,7 +96,7 @@ internal sealed class RollingUpgrade : IDisposable
 
     private RaftQueueClient Client(int id) => _clients[id - 1];
 
-    private async Task RestartAsync(int id, string program, bool losesData = false, int signal = Signals.Terminate)
+    private void Restart(int id, string program, bool losesData = false, int signal = Signals.Terminate)
     {
         ReleaseNode node = _nodes[id - 1];
         node.Send(signal);
@@ -100,13 +105,7 @@ internal sealed class RollingUpgrade : IDisposable
             Directory.Delete(node.DataDirectory, recursive: true);
         node.Program = program;
         Cluster.Start(node, Wait.Timeout);
-        // A node that lost its data is ready as a learner, but the next node may stop only once there are three voters again.
-        if (!await Wait.UntilAsync(async () => HasThreeVoters(await Client(id).GetClusterAsync())))
-            throw new IOException($"Node {id} did not become a voter.");
     }
-
-    private static bool HasThreeVoters(ClusterInfo cluster) =>
-        cluster.Shards.All(shard => shard.Members.Count(member => member is { Role: "voter", Reachable: true }) == 3);
 
     /// <summary>
     /// Runs the load under one leader, then takes a checkpoint. The nodes compare the pages of that checkpoint with each other,
@@ -128,9 +127,10 @@ internal sealed class RollingUpgrade : IDisposable
             await Client(id).TransferLeadershipAsync(id);
             return true;
         }
-        catch (RaftQueueException exception) when (exception.Code is "wrong_state" or "outcome_unknown")
+        catch (RaftQueueException exception)
+            when (exception.Code is "wrong_state" or "outcome_unknown" or "invalid_request" or "no_leader")
         {
-            return false; // the node is still catching up
+            return false; // the node is still catching up, or is not a voter again yet
         }
     }
 
@@ -222,7 +222,12 @@ internal sealed class RollingUpgrade : IDisposable
     private void ExpectRejectedCheck(string what, string path)
     {
         using Process check = Process.Start(
-            new ProcessStartInfo(_previous, ["check", path]) { RedirectStandardOutput = true, UseShellExecute = false }
+            new ProcessStartInfo(_previous, ["check", path])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                UseShellExecute = false,
+            }
         )!;
         string output = check.StandardOutput.ReadToEnd();
         check.WaitForExit();

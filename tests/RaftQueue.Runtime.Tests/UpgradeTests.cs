@@ -62,6 +62,16 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
+    public void AMemberThatHangsPreventsTheUpgrade()
+    {
+        (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();
+        follower.Pause(60_000);
+        _cluster.RunFor(2_500);
+        Assert.True(_cluster.Network.IsConnected(leader.Id, follower.Id));
+        Assert.Equal(ClusterChangeResult.Unsupported, Upgrade(leader).Result);
+    }
+
+    [Fact]
     public void AMemberThatIsDownWhileTheClusterFormsLimitsItsVersion()
     {
         _previousRelease.IntersectWith([3]);

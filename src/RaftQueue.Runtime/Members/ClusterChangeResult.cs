@@ -33,6 +33,6 @@ public enum ClusterChangeResult : byte
     /// <summary>The node cannot be removed because no majority of the remaining voters is reachable and up to date.</summary>
     NoMajority = 9,
 
-    /// <summary>A member is not connected to the leader or does not support the cluster version.</summary>
+    /// <summary>A member does not respond to the leader or does not support the cluster version.</summary>
     Unsupported = 10,
 }

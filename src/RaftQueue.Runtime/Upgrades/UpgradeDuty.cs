@@ -57,7 +57,7 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
             return ClusterChangeResult.NoLeader;
         if (MayRise(applied) || version <= node.HighestClusterVersion)
             return ClusterChangeResult.InProgress;
-        if (!AllMembersSupport(version))
+        if (!AllMembersSupport(version) || IsAnyMemberSilent(nowMicroseconds / 1000))
             return ClusterChangeResult.Unsupported;
         // A connection can outlive the process that sent its handshake, so every member must also respond now.
         if (OpenPoll(nowMicroseconds) is not { } poll || poll.Version != version)
@@ -80,6 +80,12 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
     /// <summary>Whether an entry that raises the version, including an earlier leader's, may be waiting to be applied.</summary>
     private bool MayRise(AppliedView applied) =>
         applied.Term != replica.Raft.Term || (_proposed.Term == replica.Raft.Term && _proposed.Index > applied.Index);
+
+    /// <summary>Whether a member has hung for so long that it is rejected without waiting for its response to a poll.</summary>
+    private bool IsAnyMemberSilent(long nowMs) =>
+        replica.Raft.DescribePeers().Any(peer => peer.LastHeardMs >= 0 && nowMs - peer.LastHeardMs > MaxSilenceMs);
+
+    private long MaxSilenceMs => Math.Max(PollMicroseconds / 1000, node.Options.ElectionTimeoutMs);
 
     private Poll? OpenPoll(long nowMicroseconds) => nowMicroseconds < _poll?.EndsAtMicroseconds ? _poll : null;
 

@@ -94,17 +94,18 @@ internal static class ClusterChangeEndpoints
     /// <summary>Describes the members that prevent an upgrade, as far as this node knows them.</summary>
     private static string Unsupported(RequestContext context, byte version)
     {
+        bool IsSilent(MemberStatus member) => !member.Reachable || member.LagMs > context.Server.Options.ElectionTimeoutMs;
         string[] reasons =
         [
             .. context
                 .Server.Node.Status()
                 .Shards.SelectMany(shard => shard.Members)
                 .DistinctBy(member => member.Id)
-                .Where(member => !(member.MaxClusterVersion >= version))
+                .Where(member => IsSilent(member) || !(member.MaxClusterVersion >= version))
                 .Select(member =>
-                    member.Reachable
-                        ? $"node {member.Id} runs RaftQueue {member.Version}, which supports up to {member.MaxClusterVersion}"
-                        : $"node {member.Id} is unreachable"
+                    IsSilent(member)
+                        ? $"node {member.Id} is unreachable"
+                        : $"node {member.Id} runs RaftQueue {member.Version}, which supports up to {member.MaxClusterVersion}"
                 ),
         ];
         return reasons.Length == 0

@@ -72,6 +72,19 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
+    public void AnEarlierRequestDoesNotCompleteAfterARejection()
+    {
+        (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();
+        follower.Pause(60_000);
+        _cluster.RunFor(1_500);
+        Assert.Equal(ClusterChangeResult.InProgress, Upgrade(leader).Result);
+        Assert.Equal(ClusterChangeResult.Unsupported, Upgrade(leader).Result);
+        follower.Wake();
+        _cluster.RunFor(5_000);
+        Assert.Equal(Old, leader.Node!.Status().ClusterVersion);
+    }
+
+    [Fact]
     public void AMemberThatIsDownWhileTheClusterFormsLimitsItsVersion()
     {
         _previousRelease.IntersectWith([3]);

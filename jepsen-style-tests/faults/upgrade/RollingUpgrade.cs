@@ -47,14 +47,8 @@ internal sealed class RollingUpgrade : IDisposable
         await StepAsync("node 1 leads the previous release", leader: 1);
         await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
 
-        Restart(3, _previous, losesData: true);
-        await StepAsync("node 3 loses its data and rejoins with the previous release", leader: 3);
-        Restart(2, _current, losesData: true);
-        await StepAsync("node 2 loses its data and rejoins with this release", leader: 2);
-        _checks.That(
-            "both nodes fetched a checkpoint",
-            _nodes[1..].All(node => Log(node).Contains(" installed, ", StringComparison.Ordinal))
-        );
+        await LoseDataAsync(3, _previous, from: 1, "node 3 loses its data and fetches it from this release");
+        await LoseDataAsync(2, _current, from: 3, "node 2 loses its data and fetches it from the previous release");
         await ExpectRejectedUpgradeAsync(via: 3, blockedBy: [3]);
 
         Restart(1, _previous, signal: Signals.Kill);
@@ -105,6 +99,16 @@ internal sealed class RollingUpgrade : IDisposable
             Directory.Delete(node.DataDirectory, recursive: true);
         node.Program = program;
         Cluster.Start(node, Wait.Timeout);
+    }
+
+    /// <summary>Restarts a node without its data. A node prefers to fetch from a follower, so the third node leads.</summary>
+    private async Task LoseDataAsync(int id, string program, int from, string name)
+    {
+        int third = _nodes.Single(node => node.Id != id && node.Id != from).Id;
+        await Wait.UntilAsync(() => TryLeadAsync(third));
+        Restart(id, program, losesData: true);
+        _checks.That(name, Log(_nodes[id - 1]).Contains($"fetching node {from}'s checkpoint", StringComparison.Ordinal));
+        await StepAsync($"node {id} is a voter again", leader: id);
     }
 
     /// <summary>

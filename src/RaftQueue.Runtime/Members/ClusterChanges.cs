@@ -144,7 +144,7 @@ internal sealed class ClusterChanges(NodeShared node)
             && pending is { Change.Kind: ClusterChangeKind.Remove, Last: ClusterChangeResult.InProgress }
         )
             result = ClusterChangeResult.Done;
-        if (result is ClusterChangeResult.NoLeader or ClusterChangeResult.Unsupported)
+        if (result is not (ClusterChangeResult.Done or ClusterChangeResult.InProgress))
             pending.UnrejectedAttempts--;
         // A change that was in progress may still take effect without its leader, so it must not be reported as not applied.
         if (result == ClusterChangeResult.NoLeader && pending.Last == ClusterChangeResult.InProgress)

@@ -46,7 +46,7 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 
     /// <summary>
     /// Advances an upgrade to <paramref name="version"/> by one step. The caller repeats it until it is done. A call that returns
-    /// <see cref="ClusterChangeResult.NoLeader"/> or <see cref="ClusterChangeResult.Unsupported"/> has no effect.
+    /// <see cref="ClusterChangeResult.NoLeader"/> or <see cref="ClusterChangeResult.Unsupported"/> raises nothing.
     /// </summary>
     public ClusterChangeResult Raise(byte version, long nowMicroseconds)
     {
@@ -58,7 +58,11 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
         if (MayRise(applied) || version <= node.HighestClusterVersion)
             return ClusterChangeResult.InProgress;
         if (!AllMembersSupport(version) || IsAnyMemberSilent(nowMicroseconds / 1000))
+        {
+            _poll = null; // an earlier request must not complete after the operator has seen a rejection
             return ClusterChangeResult.Unsupported;
+        }
+
         // A connection can outlive the process that sent its handshake, so every member must also respond now.
         if (OpenPoll(nowMicroseconds) is not { } poll || poll.Version != version)
             _poll = poll = new Poll(++_lastPollNumber, version, nowMicroseconds + PollMicroseconds);

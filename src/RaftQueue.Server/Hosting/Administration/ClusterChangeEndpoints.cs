@@ -103,9 +103,9 @@ internal static class ClusterChangeEndpoints
                 .DistinctBy(member => member.Id)
                 .Where(member => IsSilent(member) || !(member.MaxClusterVersion >= version))
                 .Select(member =>
-                    IsSilent(member)
-                        ? $"node {member.Id} is unreachable"
-                        : $"node {member.Id} runs RaftQueue {member.Version}, which supports up to {member.MaxClusterVersion}"
+                    member.MaxClusterVersion < version
+                        ? $"node {member.Id} runs RaftQueue {member.Version}, which supports up to {member.MaxClusterVersion}"
+                        : $"node {member.Id} is unreachable"
                 ),
         ];
         return reasons.Length == 0

@@ -10,7 +10,7 @@ public static class ClusterVersions
     public const byte None = 0;
 
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
-    public const byte Newest = 1;
+    public const byte Newest = 2;
 
     /// <summary>The version before <see cref="Newest"/>, at which the cluster runs during a rolling upgrade.</summary>
     public const byte Oldest = Newest > 1 ? Newest - 1 : Newest;

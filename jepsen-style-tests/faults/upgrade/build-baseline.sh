@@ -6,7 +6,7 @@
 set -euo pipefail
 
 # The last commit whose newest cluster version is the oldest that the working tree supports (ClusterVersions.Oldest).
-baseline=BASELINE
+baseline=e638121d91a38dc18447972cd9565285436efa98
 
 out="$(realpath "${1:?usage: build-baseline.sh DIRECTORY}")"
 cd "$(dirname "$0")/../../.."

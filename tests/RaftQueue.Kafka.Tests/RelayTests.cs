@@ -63,6 +63,8 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
 
         string[] finished = await finishing;
         using Relay next = Start("killed", "--queue", "killed");
+        // On a fast machine, the first relay may have sent every job, so the records do not show that this one has started.
+        await next.WaitForOutputAsync("resuming after");
         await _kafka.ReadAsync("killed", records =>
             finished.All(records.Select(record => record.Key["killed/".Length..]).ToHashSet().Contains)
         );

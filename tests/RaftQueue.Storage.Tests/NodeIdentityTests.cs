@@ -160,7 +160,7 @@ public sealed class NodeIdentityTests
 
         Assert.Contains("'raftqueue-directory-99'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
         CheckReport report = StorageCheck.Check(disk, "/node", _ => { });
-        Assert.Contains("'raftqueue-directory-0'", Assert.Single(report.Problems), StringComparison.Ordinal);
+        Assert.Contains("'raftqueue-directory-99'", Assert.Single(report.Problems), StringComparison.Ordinal);
         Assert.Empty(report.Logs);
     }
 

@@ -34,8 +34,6 @@ public static class RaftQueueServer
             IConfiguration configuration = ConfigurationSources.Build(args);
             ServerOptions options = SettingsReader.Read(configuration);
             RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
-            // An idle node allocates too little to trigger a collection, so it would keep the garbage of its startup resident.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             return await RunAsync(host, stopRequest.Reason);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)

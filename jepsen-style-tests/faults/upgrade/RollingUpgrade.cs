@@ -11,6 +11,7 @@ internal sealed class RollingUpgrade : IDisposable
 {
     private const int Port = 18601;
     private const int Shards = 3;
+    private const int MaxFetchAttempts = 8;
 
     private readonly string _previous;
     private readonly string _current;
@@ -101,14 +102,23 @@ internal sealed class RollingUpgrade : IDisposable
         Cluster.Start(node, Wait.Timeout);
     }
 
-    /// <summary>Restarts a node without its data. A node prefers to fetch from a follower, so the third node leads.</summary>
+    /// <summary>
+    /// Restarts a node without its data until it fetches its state from <paramref name="from"/>. A node prefers a follower, so
+    /// the third node leads. The leader is still chosen if the follower has not connected yet.
+    /// </summary>
     private async Task LoseDataAsync(int id, string program, int from, string name)
     {
         int third = _nodes.Single(node => node.Id != id && node.Id != from).Id;
-        await Wait.UntilAsync(() => TryLeadAsync(third));
-        Restart(id, program, losesData: true);
-        _checks.That(name, Log(_nodes[id - 1]).Contains($"fetching node {from}'s checkpoint", StringComparison.Ordinal));
-        await StepAsync($"node {id} is a voter again", leader: id);
+        bool hasFetched = false;
+        for (int attempt = 0; attempt < MaxFetchAttempts && !hasFetched; attempt++)
+        {
+            await Wait.UntilAsync(() => TryLeadAsync(third));
+            Restart(id, program, losesData: true);
+            await StepAsync($"node {id} is a voter again", leader: id);
+            hasFetched = Log(_nodes[id - 1]).Contains($"fetching node {from}'s checkpoint", StringComparison.Ordinal);
+        }
+
+        _checks.That(name, hasFetched, Log(_nodes[id - 1]));
     }
 
     /// <summary>
